@@ -24,6 +24,7 @@ test: ## run the tests that need only Go (a few minutes)
 
 integration: ## run the slow tests, and those that need Docker, a browser, Redis, other languages, root or old releases
 	bash .ci/integration
+	go test -tags integration -timeout 20m ./client/internal/fleet
 
 race: ## run the tests with the race detector
 	go test -race ./...
@@ -49,7 +50,7 @@ torture: build ## the long tests: every crash state, 200 histories, 100,000 move
 	go test -tags integration ./aof -v -skip 'Long$$' -crash.full -timeout 60m
 	go test -tags torture ./server/tests/torture -v -run Linearizable -linear.runs 200 -timeout 60m
 	go test ./server/node/persistence -v -run Holds -holds.jobs 10000000
-	go test ./store -run RandomMoves -moves.seeds 100000 -timeout 60m
+	go test ./store/internal/protocol -run RandomMoves -moves.seeds 100000 -timeout 60m
 	$(TORTURE) kill -server bin/disqo -cycles 200
 	$(MAKE) strikes
 

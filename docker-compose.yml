@@ -22,6 +22,8 @@ x-node: &node
     - "no"
     - --cluster-secret
     - "${DISQO_CLUSTER_SECRET:-}"
+  environment:
+    - DISQO_PROFILE # set it to production for a new cluster
   networks:
     default:
       aliases: [disqo] # one host name for all nodes

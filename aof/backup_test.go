@@ -274,7 +274,8 @@ func TestBackupEndsWithTheLog(t *testing.T) {
 	links := 0
 	fs.OnOp(func(op memfs.Op) error {
 		if op.Kind == memfs.Link {
-			if links++; links == 1 {
+			links++
+			if links == 1 {
 				go func() { closed <- l.Close() }()
 			}
 			require.Eventually(t, func() bool { return aof.Closing(l) }, maxWait, pollEvery)

@@ -21,7 +21,7 @@ func (l *Log) capacity() int64 {
 // mu.
 func (l *Log) kept(c Class) int64 {
 	switch c {
-	case Ordinary:
+	case Ordinary, FollowUp:
 		return l.kept(Urgent) + l.leeway()
 	case Urgent:
 		return l.keptByUrgent

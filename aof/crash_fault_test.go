@@ -94,7 +94,8 @@ func newFailingRun(t *testing.T, k int, policy aof.Policy, seed uint64, fault fu
 	f.opts.OnFail = func(error) { f.failures++ }
 	f.setFS(memfs.New())
 	f.hook = func(op memfs.Op) error {
-		if f.ops++; f.ops == k {
+		f.ops++
+		if f.ops == k {
 			return fault(op)
 		}
 		return nil
@@ -115,7 +116,8 @@ func (f *failingRun) run() bool {
 // check checks the log after an operation failed with err.
 func (f *failingRun) check(err error) {
 	var full *aof.FullError
-	if f.diskFull = errors.As(err, &full); f.diskFull {
+	f.diskFull = errors.As(err, &full)
+	if f.diskFull {
 		require.NotEmpty(f.t, full.Path)
 		require.Positive(f.t, full.Need)
 		require.ErrorIs(f.t, err, syscall.ENOSPC)

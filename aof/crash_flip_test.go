@@ -112,7 +112,8 @@ func testFlippedBits(t *testing.T, d depth) {
 					require.NoError(t, err, "bit %d of byte %d of %s", bit%8, at, file)
 				}
 				data[at] ^= 1 << (bit % 8)
-				if cases.Add(1); refuse {
+				cases.Add(1)
+				if refuse {
 					refused.Add(1)
 				}
 			}

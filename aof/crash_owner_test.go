@@ -179,7 +179,8 @@ func (w *owner) acknowledged(pos aof.Pos, durable bool) {
 // reclaim appends the live records of the oldest n segments again, and drops the segments.
 func (w *owner) reclaim(n int) error {
 	sealed := w.log.Sealed()
-	if n = min(n, len(sealed)); n == 0 {
+	n = min(n, len(sealed))
+	if n == 0 {
 		return nil
 	}
 	below := sealed[n-1].Number + 1

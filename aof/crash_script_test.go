@@ -59,7 +59,8 @@ func (w *owner) step(often weights) error {
 		}},
 		{often.off, w.switchOff},
 	} {
-		if dice -= one.often; dice < 0 {
+		dice -= one.often
+		if dice < 0 {
 			return one.do()
 		}
 	}

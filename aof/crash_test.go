@@ -124,7 +124,8 @@ func (c *crasher) check(fs *memfs.FS, op memfs.Op, i int) {
 	at, n := c.rng.IntN(25)+1, 0
 	var again *memfs.FS
 	fs.OnOp(func(memfs.Op) error {
-		if n++; n == at {
+		n++
+		if n == at {
 			again = fs.CrashRandom(c.rng)
 		}
 		return nil

@@ -62,7 +62,8 @@ func buildLog(t *testing.T, segment int64, fill func(*owner)) *diskLog {
 	}
 	for n := range i.batches {
 		b := &i.batches[n]
-		if b.end = used[b.file]; n+1 < len(i.batches) && i.batches[n+1].file == b.file {
+		b.end = used[b.file]
+		if n+1 < len(i.batches) && i.batches[n+1].file == b.file {
 			b.end = i.batches[n+1].offset
 		}
 	}
@@ -125,7 +126,8 @@ func testTornTail(t *testing.T, d depth) {
 			want := i.recs[:i.committed(last[0].file, at)]
 			torn := name != "zeros" || at != start && at != last[1].offset
 			i.requireTorn(t, fs, want, torn, fmt.Sprintf("%s at %d", name, at))
-			if cases++; cases%64 == 0 {
+			cases++
+			if cases%64 == 0 {
 				i.requireRepaired(t, fs.CrashAll(), want)
 			}
 		}

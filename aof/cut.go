@@ -29,7 +29,7 @@ func isBackupHead(f *file, x *contents) bool {
 func (l *Log) creationTime() int64 { return l.opts.Now() - 1 }
 
 // hasSpare reports whether a spare follows the head. It proves that the head is the last segment with data.
-func (v *survey) hasSpare(head *file) bool {
+func (v *discovery) hasSpare(head *file) bool {
 	spare := v.findSpare(head.number + 1)
 	return spare != nil && spare.size >= minSegment
 }
@@ -44,7 +44,7 @@ func cutError(f *file) error {
 
 // checkNoLog checks a directory whose files hold no complete AOF. A crash leaves such files while the first AOF is
 // begun, but not once there was one.
-func (v *survey) checkNoLog() error {
+func (v *discovery) checkNoLog() error {
 	for _, files := range [][]*file{v.files, v.damaged} {
 		for _, f := range files {
 			if f.isStump() {

@@ -25,7 +25,7 @@
 //	open.go, resume.go  opening an AOF and continuing it
 //	stop.go             closing, switching off, abandoning
 //	scan.go             reading an AOF
-//	survey.go           which files are the AOF (epoch.go checks that none is missing)
+//	discovery.go        which files are the AOF (epoch.go checks that none is missing)
 //	contents.go         reading one segment; corruption or a torn end (reader.go reads the bytes)
 //	cut.go, missing.go  files that were cut short; an AOF that is gone or in another directory
 //	backup.go           a copy of the AOF while it is in use

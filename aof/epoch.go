@@ -8,7 +8,7 @@ import (
 
 // useEpoch makes an epoch the AOF. It finds the head, the oldest segment and the spares, and checks that no
 // segment is missing. It visits no batch.
-func (v *survey) useEpoch(epoch []*file) error {
+func (v *discovery) useEpoch(epoch []*file) error {
 	last := -1
 	for i, f := range epoch {
 		if f.hasData {
@@ -57,7 +57,7 @@ func (v *survey) useEpoch(epoch []*file) error {
 
 // checkUnusedEpoch checks an epoch without batches. It must be one that was just begun: its first segment
 // must be there, and no segment with a damaged header may have data.
-func (v *survey) checkUnusedEpoch(epoch []*file) error {
+func (v *discovery) checkUnusedEpoch(epoch []*file) error {
 	v.report.Empty = true
 	if len(epoch) > 0 {
 		v.removeLast = epoch[0].name
@@ -75,7 +75,7 @@ func (v *survey) checkUnusedEpoch(epoch []*file) error {
 
 // firstSegment returns the oldest segment of the AOF, from the last valid batch. If there is no batch, it is
 // the first segment of the epoch.
-func (v *survey) firstSegment(epoch []*file) (uint32, error) {
+func (v *discovery) firstSegment(epoch []*file) (uint32, error) {
 	if v.head.batches > 0 {
 		return v.head.last.first, nil
 	}
@@ -93,7 +93,7 @@ func (v *survey) firstSegment(epoch []*file) (uint32, error) {
 
 // judgeEnd reports damage in the head: corruption is an error, and a torn end goes into the report. followed
 // says that later segments were in use.
-func (v *survey) judgeEnd(head *file, followed bool) error {
+func (v *discovery) judgeEnd(head *file, followed bool) error {
 	x := &v.head
 	noteCut(head, x)
 	switch {
@@ -109,7 +109,7 @@ func (v *survey) judgeEnd(head *file, followed bool) error {
 }
 
 // findSpare returns the file with this number if it can be a spare of the AOF, or nil.
-func (v *survey) findSpare(number uint32) *file {
+func (v *discovery) findSpare(number uint32) *file {
 	for _, f := range v.files {
 		if f.number == number && f.header.epoch == v.report.Epoch {
 			return f
@@ -124,7 +124,7 @@ func (v *survey) findSpare(number uint32) *file {
 }
 
 // checkSequence checks that the segments of the AOF follow each other without a gap.
-func (v *survey) checkSequence() error {
+func (v *discovery) checkSequence() error {
 	head := v.segments[len(v.segments)-1]
 	for _, f := range v.damaged {
 		if f.number < v.first {
@@ -162,7 +162,7 @@ func (v *survey) checkSequence() error {
 }
 
 // missingError returns the error for a segment that is not there, or that has a damaged header.
-func (v *survey) missingError(number uint32, later int) error {
+func (v *discovery) missingError(number uint32, later int) error {
 	for _, f := range v.damaged {
 		if f.number == number {
 			return v.headerError(f, later)
@@ -171,7 +171,7 @@ func (v *survey) missingError(number uint32, later int) error {
 	return &CorruptError{segmentName(number), 0, "the segment is missing", fmt.Sprintf("what was in it, and %d later segments", later)}
 }
 
-func (v *survey) headerError(f *file, later int) error {
+func (v *discovery) headerError(f *file, later int) error {
 	lost := fmt.Sprintf("this segment (%s bytes)", withCommas(f.size))
 	if !f.hasData {
 		lost = "what was in this segment"

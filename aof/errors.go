@@ -7,6 +7,7 @@ import (
 	"syscall"
 
 	"github.com/disqo/disqo/aof/disk"
+	"github.com/disqo/disqo/aof/errno"
 )
 
 var (
@@ -94,17 +95,7 @@ func (e *VersionError) Error() string {
 // isFull reports whether err only means that no segment can be made for now, for lack of disk space, file
 // descriptors or permission. Data that was already written is safe then.
 func isFull(err error) bool {
-	if noSpace(err) {
-		return true
-	}
-	for _, lack := range [...]syscall.Errno{
-		syscall.EMFILE, syscall.ENFILE, syscall.EACCES, syscall.EPERM, syscall.EROFS, syscall.EFBIG,
-	} {
-		if errors.Is(err, lack) {
-			return true
-		}
-	}
-	return false
+	return noSpace(err) || errno.Is(err, syscall.EMFILE, syscall.ENFILE, syscall.EACCES, syscall.EPERM, syscall.EROFS, syscall.EFBIG)
 }
 
 // noSpace reports whether err means that the disk is full. A full btrfs sometimes returns EAGAIN.

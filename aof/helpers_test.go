@@ -13,7 +13,7 @@ import (
 
 // maxWait is how long tests wait for goroutines. pollEvery is how often they check.
 const (
-	maxWait   = 10 * time.Second
+	maxWait   = 30 * time.Second
 	pollEvery = time.Millisecond
 )
 

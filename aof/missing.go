@@ -63,7 +63,8 @@ func below(fsys FS, dir string, depth int) (found []string) {
 		if _, isSegment := parseName(name); isSegment || strings.HasPrefix(name, asidePrefix) {
 			continue
 		}
-		if tried++; tried > searchNames {
+		tried++
+		if tried > searchNames {
 			break
 		}
 		sub := join(dir, name)

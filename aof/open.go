@@ -21,7 +21,7 @@ func Open(o Options, visit func(*Batch) error) (*Log, *Report, error) {
 	if err != nil {
 		return nil, nil, err
 	}
-	v, err := surveyDir(l.opts.FS, l.opts.Dir)
+	v, err := discover(l.opts.FS, l.opts.Dir)
 	if err == nil && v.report.Torn != nil && o.RefuseTorn {
 		err = v.report.Torn
 	}
@@ -39,7 +39,7 @@ func Open(o Options, visit func(*Batch) error) (*Log, *Report, error) {
 
 // continueWithLessSpace calls continueLog. If the disk is full, it tries again with more slack, and without
 // the last spare if the AOF does not need it.
-func (l *Log) continueWithLessSpace(v *survey) (*Log, error) {
+func (l *Log) continueWithLessSpace(v *discovery) (*Log, error) {
 	err := l.continueLog(v)
 	for noSpace(err) && l.slack < l.opts.SegmentSize {
 		l.closeFiles()
@@ -48,7 +48,7 @@ func (l *Log) continueWithLessSpace(v *survey) (*Log, error) {
 		smaller.untrusted.Store(l.untrusted.Load())
 		l = smaller
 		l.growSlack()
-		if v, err = surveyDir(l.opts.FS, l.opts.Dir); err == nil {
+		if v, err = discover(l.opts.FS, l.opts.Dir); err == nil {
 			err = v.visit(nil)
 		}
 		v.close()

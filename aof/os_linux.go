@@ -28,7 +28,7 @@ func (f osFile) Allocate(size int64) error {
 // Sync calls fdatasync: it syncs contents and size, but not the timestamps. Other goroutines get the processor at once.
 func (f osFile) Sync() error { return f.syncWith(goruntime.YieldingFdatasync) }
 
-// SyncInPlace is Sync, but keeps the processor until the runtime takes it away, after some milliseconds.
+// SyncInPlace makes the file's data durable. It keeps the processor until the runtime takes it away, after some milliseconds.
 func (f osFile) SyncInPlace() error { return f.syncWith(unix.Fdatasync) }
 
 func (f osFile) syncWith(fdatasync func(fd int) error) error {

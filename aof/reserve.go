@@ -15,6 +15,9 @@ type Class uint8
 const (
 	// Ordinary is for records that stay live for long. It gets nothing on a full disk.
 	Ordinary Class = iota
+	// FollowUp is for such records if they let accepted work finish. On a full disk it gets what is left in the
+	// segments that exist, apart from the space that is kept for the classes below.
+	FollowUp
 	// Urgent is for records that free space or must not wait, such as acknowledgements. They do not stay
 	// live. On a full disk it must leave enough space to write all live records of one segment again.
 	Urgent
@@ -28,7 +31,7 @@ type reservation struct {
 	class Class
 	done  bool // the wait is over, and err is the result
 	err   error
-	wake  chan struct{} // capacity 1
+	wake  chan struct{} // closed when it is done; nil unless the caller waits
 }
 
 // Reserve waits until n more bytes may be appended. Count RecordOverhead for each record. It waits at most
@@ -47,7 +50,7 @@ func (l *Log) Reserve(n int, c Class, timeout time.Duration) error {
 	if n < 0 || n > MaxReserve {
 		return ErrTooLarge
 	}
-	w := &reservation{size: size, class: c, wake: make(chan struct{}, 1)}
+	w := &reservation{size: size, class: c}
 	l.mu.Lock()
 	l.makeSparesIfManual()
 	l.pending = append(l.pending, w)
@@ -97,6 +100,7 @@ func (l *Log) waitForReservation(w *reservation, timeout time.Duration) {
 		defer t.Stop()
 		expired = t.C
 	}
+	w.wake = make(chan struct{})
 	l.mu.Unlock()
 	defer l.mu.Lock()
 	select {
@@ -104,6 +108,9 @@ func (l *Log) waitForReservation(w *reservation, timeout time.Duration) {
 	case <-expired:
 	}
 }
+
+// MayBeFull is false if the disk certainly is not full. Unlike Full, it takes no lock.
+func (l *Log) MayBeFull() bool { return l.fastLimit.Load() < 0 }
 
 // Unreserve gives back n bytes of a reservation.
 func (l *Log) Unreserve(n int) {
@@ -136,7 +143,9 @@ func (l *Log) grant() {
 			l.unwritten.Add(w.size)
 		}
 		w.done, w.err = true, err
-		w.wake <- struct{}{}
+		if w.wake != nil {
+			close(w.wake)
+		}
 		l.pendingCount.Add(-1)
 	}
 	clear(l.pending[len(waiting):])
@@ -162,7 +171,7 @@ func (l *Log) admit(n int64, c Class) (ok bool, err error) {
 		return false, ErrClosed
 	}
 	if blocked := l.headBlocked(); blocked != nil {
-		if c == Ordinary {
+		if c < Urgent {
 			return false, blocked
 		}
 		return false, nil
@@ -191,8 +200,8 @@ func (l *Log) admit(n int64, c Class) (ok bool, err error) {
 	return l.admitWhenShort(worstCaseSize(unwritten+n), c)
 }
 
-// admitWhenShort is admit for the time when spares are missing. need is the space for everything unwritten,
-// with the new reservation. The caller holds mu.
+// admitWhenShort decides about a reservation while spare segments are missing. No class may use the space that is kept from it.
+// need is the space for everything unwritten, with the new reservation. The caller holds mu.
 func (l *Log) admitWhenShort(need int64, c Class) (ok bool, err error) {
 	largest := l.head.free(l.headUsed)
 	if len(l.spares) > 0 {
@@ -203,6 +212,9 @@ func (l *Log) admitWhenShort(need int64, c Class) (ok bool, err error) {
 		return false, l.spareBlocked
 	case need <= largest && l.capacity()-need >= l.kept(c):
 		return true, nil
+	case c == FollowUp && l.spareBlocked != nil:
+		l.callOnSpace()
+		return false, l.spareBlocked
 	case c == Reclaim && l.spareBlocked != nil && l.unwritten.Load() == 0:
 		return false, l.spareBlocked // nothing is unwritten, so need cannot become smaller
 	case l.spareBlocked != nil:

@@ -6,8 +6,8 @@ import (
 	"math"
 )
 
-// continueLog continues the AOF that a survey found, or begins a new one if it is empty.
-func (l *Log) continueLog(v *survey) error {
+// continueLog continues the AOF that discover found, or begins a new one if it is empty.
+func (l *Log) continueLog(v *discovery) error {
 	if v.report.Empty || v.report.Off {
 		return l.replaceEmptyLog(v)
 	}
@@ -16,7 +16,7 @@ func (l *Log) continueLog(v *survey) error {
 
 // replaceEmptyLog removes an AOF that is empty and begins a new one. An empty AOF is complete, so it gets the
 // image flag at once.
-func (l *Log) replaceEmptyLog(v *survey) error {
+func (l *Log) replaceEmptyLog(v *discovery) error {
 	if len(v.segments) > 0 {
 		if err := l.confirmEmpty(v); err != nil {
 			return err
@@ -42,7 +42,7 @@ func (l *Log) replaceEmptyLog(v *survey) error {
 //
 // If an off batch was found, it may not be durable yet, so it is synced. If there is only an incomplete
 // image, an off batch is written: in the head, or in its successor if the head is sealed.
-func (l *Log) confirmEmpty(v *survey) error {
+func (l *Log) confirmEmpty(v *discovery) error {
 	err := l.openHead(v)
 	if err == nil && v.report.Empty {
 		if v.head.last.flags&FlagSeal != 0 {
@@ -66,7 +66,7 @@ func (l *Log) confirmEmpty(v *survey) error {
 
 // resume continues an AOF that has records. The end of the AOF must be durable before old files are removed,
 // because it says that they are old.
-func (l *Log) resume(v *survey) error {
+func (l *Log) resume(v *discovery) error {
 	l.imageComplete = true
 	if err := l.openHead(v); err != nil {
 		return err
@@ -100,7 +100,7 @@ func (l *Log) resume(v *survey) error {
 
 // leaveHead continues in the next segment, because the head was closed or is full. The next segment is made
 // before the head is sealed.
-func (l *Log) leaveHead(v *survey) error {
+func (l *Log) leaveHead(v *discovery) error {
 	old := l.head
 	// The next segment must be made. Give it the space that the old head does not need.
 	if len(v.spares) == 0 {
@@ -129,7 +129,7 @@ func (l *Log) leaveHead(v *survey) error {
 }
 
 // listSealed adds all segments before the head to the list of sealed ones.
-func (l *Log) listSealed(v *survey) {
+func (l *Log) listSealed(v *discovery) {
 	for i, f := range v.segments[:len(v.segments)-1] {
 		l.sealed = append(l.sealed, SealedSegment{f.number, f.size, v.report.Segments[i].Used})
 	}
@@ -138,7 +138,7 @@ func (l *Log) listSealed(v *survey) {
 // openHead opens the last segment of the AOF as the head, overwrites a torn end with zeros, and syncs. First
 // it writes everything again that may not be durable. The reason is a sync that failed in an earlier run: the
 // kernel may still show the data, but would never write it.
-func (l *Log) openHead(v *survey) error {
+func (l *Log) openHead(v *discovery) error {
 	f, x := v.segments[len(v.segments)-1], &v.head
 	l.epoch, l.salt = f.header.epoch, f.header.salt
 	path := l.path(f.name)
@@ -178,7 +178,7 @@ func (l *Log) writeEmptyDurably(flags Flags) error {
 // makeNext makes the segment that follows number. It uses the i-th spare that was found, whatever its header
 // and size are. If there is none, it makes a new segment, as large as the free space allows. So an AOF can be
 // opened on a full disk.
-func (l *Log) makeNext(v *survey, i int, number uint32) (*segment, error) {
+func (l *Log) makeNext(v *discovery, i int, number uint32) (*segment, error) {
 	if number == math.MaxUint32 {
 		return nil, errNumbers
 	}

@@ -55,7 +55,7 @@ func (v *salvager) examine(d *damagedSegment) error {
 	if err != nil {
 		return err
 	}
-	// isCorrupt gets false here and the truth in survey.isComplete, because a repair does not know yet which
+	// isCorrupt gets false here and the truth in discovery.isComplete, because a repair does not know yet which
 	// segments follow. This matters only if damage comes before every batch with the image flag: then a repair
 	// may treat the epoch as incomplete.
 	d.image, d.laterImage = x.image, x.later.image && x.isCorrupt(false)

@@ -9,7 +9,7 @@ import "slices"
 // scan. With an error, the report has what was found before it. Scan uses 1 MiB of memory, or as much as the
 // largest batch.
 func Scan(fs FS, dir string, visit func(*Batch) error) (*Report, error) {
-	v, err := surveyDir(fs, dir)
+	v, err := discover(fs, dir)
 	defer v.close()
 	if err == nil {
 		err = v.visit(visit)
@@ -17,9 +17,9 @@ func Scan(fs FS, dir string, visit func(*Batch) error) (*Report, error) {
 	return v.report, err
 }
 
-// surveyDir finds the AOF in a directory. It visits no batch.
-func surveyDir(fs FS, dir string) (*survey, error) {
-	v := &survey{reader: reader{fs: fs, dir: dir}, report: &Report{Dir: dir}}
+// discover finds the AOF in a directory. It visits no batch.
+func discover(fs FS, dir string) (*discovery, error) {
+	v := &discovery{reader: reader{fs: fs, dir: dir}, report: &Report{Dir: dir}}
 	if err := v.readHeaders(); err != nil {
 		return v, err
 	}
@@ -29,7 +29,7 @@ func surveyDir(fs FS, dir string) (*survey, error) {
 }
 
 // listStale lists the files that are not part of the AOF.
-func (v *survey) listStale() {
+func (v *discovery) listStale() {
 	for _, f := range append(slices.Clone(v.files), v.damaged...) {
 		unused := !slices.Contains(v.spares, f) && !slices.Contains(v.segments, f)
 		if v.report.Empty || unused {
@@ -40,7 +40,7 @@ func (v *survey) listStale() {
 }
 
 // visit reads the AOF from its first segment to its head.
-func (v *survey) visit(visit func(*Batch) error) error {
+func (v *discovery) visit(visit func(*Batch) error) error {
 	r := v.report
 	if r.Empty || r.Off {
 		return nil
@@ -80,7 +80,7 @@ func (v *survey) visit(visit func(*Batch) error) error {
 
 // visitSegment reads the i-th segment of the AOF. It reuses b for each batch. b.Done is the size of the
 // segments before.
-func (v *survey) visitSegment(f *file, i int, seq uint64, b *Batch, visit func(*Batch) error) (contents, error) {
+func (v *discovery) visitSegment(f *file, i int, seq uint64, b *Batch, visit func(*Batch) error) (contents, error) {
 	before := b.Done
 	x, err := v.readSegment(f, seq, func(h *batchHeader, off int64, payload []byte) error {
 		b.Segment, b.Offset, b.Seq, b.Time, b.Flags = f.number, off, h.seq, h.time, h.flags

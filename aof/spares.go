@@ -128,7 +128,8 @@ func (l *Log) makeOrGrowSpare(number uint32, size, leaveFree int64) error {
 			err = s.file.Sync()
 		}
 		l.mu.Lock()
-		if s.growing = false; err == nil {
+		s.growing = false
+		if err == nil {
 			s.size = size
 		}
 		return err

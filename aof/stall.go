@@ -28,7 +28,8 @@ type stall struct {
 // look notes the count of the activity, and reports whether it has changed.
 func (s *stall) look(a *activity, elapsed time.Duration) (changed bool) {
 	count := a.Load()
-	if changed = count != s.count; changed || count%2 == 0 {
+	changed = count != s.count
+	if changed || count%2 == 0 {
 		*s = stall{count: count}
 	} else {
 		s.lasted += elapsed

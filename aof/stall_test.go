@@ -89,7 +89,8 @@ func TestNoStallWhileTheDiskResponds(t *testing.T) {
 				mu.Lock()
 				defer mu.Unlock()
 				blocking, _ := w.Look(l.Load(), time.Minute)
-				if looks, longest = looks+1, max(longest, blocking); looks <= 2 {
+				looks, longest = looks+1, max(longest, blocking)
+				if looks <= 2 {
 					return result
 				}
 				return nil

@@ -66,7 +66,8 @@ func (l *Log) replaceSealed(number uint32, size int64) error {
 	err = syncDir(l.opts.FS, l.opts.Dir)
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if l.sealed[i].Bytes, l.sealed[i].used = size, size; err != nil && !noSpace(err) {
+	l.sealed[i].Bytes, l.sealed[i].used = size, size
+	if err != nil && !noSpace(err) {
 		return l.fail(err)
 	}
 	return err

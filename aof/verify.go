@@ -6,6 +6,8 @@ import (
 	"io/fs"
 	"slices"
 	"syscall"
+
+	"github.com/disqo/disqo/aof/errno"
 )
 
 // The AOF writes through open files, so it gets no error if another program removes, moves, replaces or shortens them.
@@ -39,7 +41,7 @@ func (l *Log) asChanged(err error) error {
 	return err
 }
 
-func isGone(err error) bool { return isNotExist(err) || errors.Is(err, syscall.ENOTDIR) }
+func isGone(err error) bool { return isNotExist(err) || errno.Is(err, syscall.ENOTDIR) }
 
 // AllSegments makes Verify check every sealed segment.
 const AllSegments = 1 << 30
@@ -83,8 +85,9 @@ func (l *Log) verifyHead() {
 	l.verify(want, func() bool { return l.head == head })
 }
 
-// verifyWrittenHead is verifyHead for a writer, which has the token. Opening a file costs more than writing a batch, so it reads
-// through its own file while the name still leads there. The checksum of a batch identifies the segment as well as its header does.
+// verifyWrittenHead checks that the head segment was not replaced or overwritten. The caller has the token. Opening a file costs
+// more than writing a batch, so it reads through its own file while the name still leads there. The checksum of a batch identifies
+// the segment as well as its header does.
 func (l *Log) verifyWrittenHead() {
 	head := l.head
 	path, size, earlier := head.path, head.size, head.verifiedBatch
@@ -92,7 +95,8 @@ func (l *Log) verifyWrittenHead() {
 		l.mu.Unlock()
 		p := probe{file: f, number: head.number, salt: l.salt}
 		intact := f.isAt(path, size) && p.hasBatch(earlier, 0)
-		if l.mu.Lock(); intact {
+		l.mu.Lock()
+		if intact {
 			head.verifiedBatch = head.lastBatch
 			return
 		}

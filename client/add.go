@@ -1,19 +1,14 @@
 package client
 
 import (
-	"cmp"
 	"context"
 	"errors"
-	"fmt"
 	"math"
 	"slices"
-	"strings"
 	"time"
-
-	"github.com/redis/go-redis/v9"
 )
 
-// Errors of Add. The broker did not add the job.
+// Errors of Add. The broker did not add the job, unless the error is also [ErrUnanswered].
 var (
 	ErrPaused = errors.New("disqo: the queue is paused")
 	ErrMaxLen = errors.New("disqo: the queue has as many jobs as MaxLen or its quota allows")
@@ -31,6 +26,10 @@ type addition struct {
 	repeat  bool
 	unique  bool
 	words   []any
+
+	followUp   bool
+	persistent bool   // it is repeated until its context ends
+	keyPrefix  string // of the keys that the client gives to follow-ups; "": none
 
 	// These decide the TTL if none is given. Times are in seconds.
 	hasTTL                       bool
@@ -78,7 +77,8 @@ func MaxLen(n int) Option { return number("MAXLEN", int64(n)) }
 func Unique(key string, stays time.Duration) Option {
 	return func(a *addition) {
 		a.repeat, a.unique = true, true
-		if a.words = append(a.words, "UNIQUE", key); stays > 0 {
+		a.words = append(a.words, "UNIQUE", key)
+		if stays > 0 {
 			a.words = append(a.words, "FOR", whole(stays))
 		}
 	}
@@ -87,10 +87,6 @@ func Unique(key string, stays time.Duration) Option {
 // Group puts the job into a group of its queue, for example that of one customer. QSET says whether groups take turns, keep
 // their order, or have limits. A key has 1 to 512 bytes.
 func Group(key string) Option { return func(a *addition) { a.words = append(a.words, "GROUP", key) } }
-
-// FollowUp says that the job continues accepted work, for example as the next step of a chain. The quotas of its queue count it,
-// but do not refuse it if the user may get jobs. A broker of version 0.3 refuses this option.
-func FollowUp() Option { return func(a *addition) { a.words = append(a.words, "FOLLOWUP") } }
 
 // Replicate is how many nodes hold the job.
 func Replicate(n int) Option { return number("REPLICATE", int64(n)) }
@@ -167,69 +163,18 @@ func (c *Client) AddBatch(ctx context.Context, queue string, bodies [][]byte, op
 	if a.unique && len(bodies) > 1 {
 		return ids, errOneKey
 	}
+	ctx, cancel := a.persist(ctx)
+	defer cancel()
+	a.repeat = a.repeat || a.keyPrefix != ""
 	all := make([]int, len(bodies))
 	for i := range all {
 		all[i] = i
 	}
-	var first error
-	for part := range slices.Chunk(all, batchMax) {
-		refused, lost := c.addPart(ctx, a, queue, bodies, ids, part)
-		if first = cmp.Or(first, refused); lost != nil {
-			return ids, addError(join(first, lost))
+	b := batch{addition: a, queue: queue, bodies: bodies, ids: ids, doubtful: make([]bool, len(bodies))}
+	for b.left = range slices.Chunk(all, batchMax) {
+		if err = c.addPart(ctx, &b); err != nil {
+			break
 		}
 	}
-	return ids, addError(first)
-}
-
-// addPart adds the bodies with the indexes in left, and sets their ids. It returns the first refusal of a job, and why
-// no node took the rest.
-func (c *Client) addPart(ctx context.Context, a *addition, queue string, bodies [][]byte, ids []string, left []int) (refused, err error) {
-	var doubt error // ErrUnanswered, once a node may have added a job
-	err = c.try(ctx, a.timeout+c.answerTime, a.repeat, nil, func(ctx context.Context, n *node) error {
-		replies, failed := n.redis.Pipelined(ctx, func(p redis.Pipeliner) error {
-			for _, i := range left {
-				p.Do(ctx, a.command(queue, bodies[i])...)
-			}
-			return nil
-		})
-		var open []int
-		var lost error
-		for k, reply := range replies {
-			id, err := reply.(*redis.Cmd).Text()
-			if reply.Err() == nil && err != nil {
-				err = failed // no command was sent, for example because of a wrong password
-			}
-			switch i := left[k]; {
-			case err == nil:
-				ids[i] = id
-			case classify(err) == answered:
-				refused = cmp.Or(refused, join(doubt, err))
-			default:
-				if open = append(open, i); lost == nil || classify(err) == unanswered {
-					lost = err
-				}
-			}
-		}
-		if left = open; classify(lost) == unanswered {
-			doubt = ErrUnanswered
-		}
-		return lost
-	})
-	return refused, err
-}
-
-// addError names the reason of a refusal.
-func addError(err error) error {
-	if err == nil {
-		return nil
-	}
-	if hasCode(err, "NOREPL") && strings.Contains(err.Error(), "out of memory") { // Disque's reply for a full node
-		return fmt.Errorf("%w: %w: %w", ErrMemory, ErrCopies, err)
-	}
-	for code, named := range map[string]error{"PAUSED": ErrPaused, "MAXLEN": ErrMaxLen, "OOM": ErrMemory, "NOREPL": ErrCopies} {
-		if hasCode(err, code) {
-			return fmt.Errorf("%w: %w", named, err)
-		}
-	}
-	return err
+	return ids, b.failure(err)
 }

@@ -16,7 +16,12 @@ type Client struct {
 	// Log gets a line for each node that is lost. nil: the default logger. Change it only before the first use.
 	Log *slog.Logger
 
+	// NoDiscovery restricts the client to the configured addresses. Set it before the first use if the nodes' own addresses
+	// cannot be reached, as behind a load balancer.
+	NoDiscovery bool
+
 	nodes      nodes
+	isolation  isolation // shared by the workers of this client
 	ttls       queueTTLs
 	answerTime time.Duration // for a reply, after what the broker may wait
 	warn       func()        // names the options without effect, once
@@ -48,55 +53,21 @@ func (c *Client) Close() error { return c.nodes.close() }
 
 func (c *Client) log() *slog.Logger { return cmp.Or(c.Log, slog.Default()) }
 
-// ErrUnanswered says that a command was sent, but no reply came. So it may have been executed.
+// ErrUnanswered says that a command was sent, but no reply came from the node, or from the nodes that it had to ask.
+// So it may have been executed.
 var ErrUnanswered = errors.New("disqo: no reply, so it is not known whether the command was executed")
 
 // Do runs any command at one of the nodes. If a node does not reply, Do asks the next one, so the command may run
 // twice. Each node has ReadTimeout, or 5 seconds, to reply.
 func (c *Client) Do(ctx context.Context, args ...any) (reply any, err error) {
-	err = c.try(ctx, c.answerTime, true, nil, func(ctx context.Context, n *node) error {
+	failed := c.try(ctx, c.answerTime, true, nil, func(ctx context.Context, n *node) error {
 		reply, err = n.redis.Do(ctx, args...).Result()
+		if classify(err) == uncertain || hasCode(err, "UNBLOCKED") {
+			return nil // only the caller knows whether to repeat this command
+		}
 		return err
 	})
-	return reply, err
-}
-
-// try calls run with one node after another until one answers, or all were tried. The first one may be given. Each has
-// the time limit. Without repeat, it stops when the command may have been executed.
-func (c *Client) try(ctx context.Context, limit time.Duration, repeat bool, first *node, run func(context.Context, *node) error) error {
-	c.warn()
-	var lost error
-	var doubt error // ErrUnanswered, once a node may have executed the command
-	for n := range c.nodes.inOrder(first) {
-		limited, cancel := context.WithTimeout(ctx, limit)
-		err := c.nodes.check(limited, n)
-		if err == nil {
-			err = run(limited, n)
-		}
-		cancel()
-		if errors.Is(err, errElsewhere) {
-			lost = cmp.Or(lost, err)
-			continue
-		}
-		problem := classify(err)
-		if problem == unanswered {
-			doubt = ErrUnanswered
-		}
-		switch {
-		case problem == answered:
-			c.nodes.answered(ctx, n)
-			return err
-		case ctx.Err() != nil:
-			return join(doubt, context.Cause(ctx))
-		default:
-			lost = err
-			c.noteLost(n, err)
-			if problem == unanswered && !repeat {
-				return errors.Join(ErrUnanswered, err)
-			}
-		}
-	}
-	return join(doubt, lost)
+	return reply, cmp.Or(failed, err)
 }
 
 // join is errors.Join, but returns err itself if earlier is nil, so that callers can compare it.
@@ -105,13 +76,6 @@ func join(earlier, err error) error {
 		return err
 	}
 	return errors.Join(earlier, err)
-}
-
-// noteLost says that a node did not answer, so that another one is used.
-func (c *Client) noteLost(n *node, err error) {
-	if wait, news := c.nodes.lost(n); news {
-		c.log().Warn("disqo: a node does not answer; using another one", "node", n.addr, "error", err, "again", wait)
-	}
 }
 
 // pause waits, and returns false if the context ends before that.

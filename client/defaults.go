@@ -45,7 +45,8 @@ func (c *Client) defaultTTL(ctx context.Context, queue string) int64 {
 	if !known && classify(err) != answered { // a guess must not outlast the outage
 		return ttl.seconds
 	}
-	if ttl.until = time.Now().Add(defaultsTime); isRefusal(err) {
+	ttl.until = time.Now().Add(defaultsTime)
+	if isRefusal(err) {
 		ttl.until = time.Now().Add(refusalTime)
 	}
 	cache.mu.Lock()

@@ -3,6 +3,7 @@ package client
 import (
 	"context"
 	"errors"
+	"fmt"
 	"strings"
 	"time"
 
@@ -12,6 +13,9 @@ import (
 // upgradeTime is after how long a node is asked again with an option that it did not know.
 const upgradeTime = time.Minute
 
+// newerFields are the options of GETJOB that older nodes do not know, oldest first. The last one is only for held jobs.
+var newerFields = [...]any{"WITHTRIES", "WITHKICKS", "WITHCRASHES"}
+
 // fetch gets a job from the first of the queues that has one. It returns nil if none comes within fetchTime. A held job
 // keeps its connection.
 func (c *Client) fetch(ctx context.Context, queues []string, held bool) (j *Job, err error) {
@@ -20,29 +24,38 @@ func (c *Client) fetch(ctx context.Context, queues []string, held bool) (j *Job,
 		// A worker that stops still reads the reply, because it has to give the job back.
 		ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), limit)
 		defer cancel()
-		j, err = n.fetch(ctx, queues, held, !n.lacksTries.Load())
-		if hasCode(err, "ERR") && strings.Contains(err.Error(), "'WITHKICKS'") {
-			n.kicksFrom.Store(time.Now().Add(upgradeTime).Unix())
-			j, err = n.fetch(ctx, queues, held, true)
-		}
-		if hasCode(err, "ERR") && strings.Contains(err.Error(), "'WITHTRIES'") {
-			n.lacksTries.Store(true)
-			j, err = n.fetch(ctx, queues, held, false)
+		for range len(newerFields) + 1 {
+			j, err = n.fetch(ctx, queues, held)
+			if err == nil || !n.dropUnknownField(err) {
+				break
+			}
 		}
 		return passing(err)
 	})
 	return j, err
 }
 
-// fetch runs one GETJOB.
-func (n *node) fetch(ctx context.Context, queues []string, held, withTries bool) (*Job, error) {
-	words := make([]any, 0, 9+len(queues))
-	words = append(words, "GETJOB", "TIMEOUT", fetchTime.Milliseconds(), "WITHCOUNTERS", "WITHTOKEN")
-	if withTries {
-		words = append(words, "WITHTRIES")
+// dropUnknownField reports whether err refuses one of newerFields, and leaves that one out for a while.
+func (n *node) dropUnknownField(err error) bool {
+	for i, option := range newerFields {
+		if hasCode(err, "ERR") && strings.Contains(err.Error(), fmt.Sprintf("'%s'", option)) {
+			n.lacksUntil[i].Store(time.Now().Add(upgradeTime).Unix())
+			return true
+		}
 	}
-	if withTries && time.Now().Unix() >= n.kicksFrom.Load() {
-		words = append(words, "WITHKICKS")
+	return false
+}
+
+// fetch runs one GETJOB.
+func (n *node) fetch(ctx context.Context, queues []string, held bool) (*Job, error) {
+	words := make([]any, 0, 10+len(queues))
+	words = append(words, "GETJOB", "TIMEOUT", fetchTime.Milliseconds(), "WITHCOUNTERS", "WITHTOKEN")
+	now := time.Now().Unix()
+	for i, option := range newerFields {
+		if now < n.lacksUntil[i].Load() || option == "WITHCRASHES" && !held {
+			break
+		}
+		words = append(words, option)
 	}
 	do := n.blocking.Do
 	var conn *redis.Conn
@@ -74,29 +87,23 @@ type answer struct {
 	asked time.Time
 }
 
-// tell runs a command for a delivered job. It asks the node first, and then one after another until one has the job.
-// Each has the time limit. The value of the answer is 0 if none has it.
-func (c *Client) tell(ctx context.Context, first *node, limit time.Duration, j *Job, command string, options ...any) (a answer, err error) {
-	words := append([]any{command, j.delivery()}, options...)
-	without := 0 // nodes that do not have the job
+// tell runs a command for a delivered job, at the node first if that works. Each node has the time limit. The value of the
+// answer is 0 if the job has ended, or another worker has it.
+func (c *Client) tell(ctx context.Context, first *node, limit time.Duration, j *Job, words ...any) (a answer, err error) {
 	err = c.try(ctx, limit, true, first, func(ctx context.Context, n *node) error {
 		a = answer{node: n, asked: time.Now()}
 		a.value, err = n.redis.Do(ctx, words...).Int64()
-		if none := err == nil && a.value == 0 && command != "WORKING" || hasCode(err, "NOJOB"); none && command != "ACKJOB" {
-			without++
-			return errElsewhere
-		}
-		if err == nil && n != j.node && command == "ACKJOB" {
+		switch {
+		case err != nil && !hasCode(err, "NOJOB"):
+			return passing(err)
+		case a.value > 0, n == j.node, err == nil && words[0] == "WORKING":
+			return nil
+		case words[0] == "ACKJOB":
 			a.value = 1 // this node tells those that have the job
+			return nil
 		}
-		return passing(err)
+		return errElsewhere // an older node without a copy does not pass the command on
 	})
-	switch {
-	case without >= c.nodes.count():
-		return answer{}, nil
-	case without > 0 && classify(err) != answered:
-		return answer{}, errElsewhere
-	}
 	return a, err
 }
 
@@ -119,10 +126,13 @@ func parseFields(reply []any) fields {
 	return f
 }
 
-// show returns the fields of SHOW FULL.
+// show returns the fields of SHOW FULL. LOCAL keeps a broker with "command-scope cluster" from waiting for all nodes.
 func (c *Client) show(ctx context.Context, j *Job) (shown fields, err error) {
 	err = c.try(ctx, c.answerTime, true, j.node, func(ctx context.Context, n *node) error {
-		reply, err := n.redis.Do(ctx, "SHOW", j.ID, "FULL").Slice()
+		reply, err := n.redis.Do(ctx, "SHOW", j.ID, "FULL", "LOCAL").Slice()
+		if hasCode(err, "ERR") { // version 0.4 does not know the word, and does not need it
+			reply, err = n.redis.Do(ctx, "SHOW", j.ID, "FULL").Slice()
+		}
 		if errors.Is(err, redis.Nil) {
 			return errElsewhere
 		} else if err != nil {

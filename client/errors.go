@@ -2,6 +2,7 @@ package client
 
 import (
 	"errors"
+	"net"
 	"slices"
 	"strings"
 
@@ -14,22 +15,31 @@ type problem int
 const (
 	answered   problem = iota // the node has replied, perhaps with an error
 	unsent                    // the command was not executed, and another node may take it
-	unanswered                // nobody knows
+	unanswered                // no reply came, so the command may have been executed
+	busy                      // the node is healthy, but cannot execute the command now
+	uncertain                 // the node is healthy, but does not know whether the command was executed
 )
+
+func (p problem) mayHaveRun() bool { return p == unanswered || p == uncertain }
 
 // notExecuted marks an error after which another node should be asked.
 type notExecuted struct{ error }
 
 func (e notExecuted) Unwrap() error { return e.error }
 
+// classify implements the table of errors in docs/reference/client-contract.md.
 func classify(err error) problem {
 	switch {
 	case err == nil:
 		return answered
-	case errors.As(err, new(notExecuted)), hasCode(err, "LEAVING", "LOADING", "TRYAGAIN", "ERR max number of clients"),
+	case errors.As(err, new(notExecuted)), hasCode(err, "LEAVING", "LOADING", "ERR max number of clients"),
 		errors.Is(err, redis.ErrPoolTimeout), errors.Is(err, redis.ErrPoolExhausted), errors.Is(err, redis.ErrClosed):
 		return unsent
-	case errors.As(err, new(redis.Error)):
+	case hasCode(err, "TRYAGAIN", "UNBLOCKED"), errors.Is(err, errElsewhere):
+		return busy
+	case hasCode(err, "ERR the leader has failed", "NOREPL", "INCOMPLETE") && !isFull(err):
+		return uncertain
+	case isReply(err):
 		return answered
 	}
 	return unanswered
@@ -41,15 +51,35 @@ func hasCode(err error, codes ...string) bool {
 	return errors.As(err, &reply) && slices.ContainsFunc(codes, func(code string) bool { return strings.HasPrefix(reply.Error(), code+" ") })
 }
 
-// isRefusal reports whether an error is one that a repetition does not change.
-func isRefusal(err error) bool {
-	return hasCode(err, "ERR", "BADID", "NOAUTH", "WRONGPASS", "NOPERM", "NOPROTO", "DENIED", "OLDNODE") && classify(err) == answered
+func isReply(err error) bool {
+	_, ok := errors.AsType[redis.Error](err)
+	return ok
 }
 
-// passing marks the replies of a node that cannot serve a worker for now, such as OOM, so that another node is asked.
+func isTimeout(err error) bool {
+	failure, ok := errors.AsType[net.Error](err)
+	return ok && failure.Timeout()
+}
+
+// isFull reports whether a node lacks memory or disk space. Like Disque, a full node replies NOREPL to ADDJOB.
+func isFull(err error) bool {
+	return hasCode(err, "OOM", "MISCONF") || hasCode(err, "NOREPL") && strings.Contains(err.Error(), "out of memory")
+}
+
+// needsRoom is like isFull, but includes a job whose copies the other nodes have refused. That job may have been added.
+func needsRoom(err error) bool {
+	return isFull(err) || hasCode(err, "NOREPL") && strings.Contains(err.Error(), "memory")
+}
+
+// isRefusal reports whether an error is one that a repetition does not change.
+func isRefusal(err error) bool {
+	return err != nil && !errors.Is(err, redis.Nil) && classify(err) == answered && !isFull(err)
+}
+
+// passing marks the replies of a full node, so that a worker asks another one.
 func passing(err error) error {
-	if err == nil || errors.Is(err, redis.Nil) || classify(err) != answered || isRefusal(err) || hasCode(err, "TOOLATE") {
-		return err
+	if err != nil && isFull(err) {
+		return notExecuted{err}
 	}
-	return notExecuted{err}
+	return err
 }

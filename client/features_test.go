@@ -21,7 +21,7 @@ func TestWait(t *testing.T) {
 	c, other := connect(t, nodes[0].Addr), nodes[2].Dial(t)
 	all := []*servertest.Client{nodes[0].Dial(t), nodes[1].Dial(t), other}
 	for command, want := range map[string]string{"ACKJOB": client.Done, "BURY": client.Dead} {
-		servertest.Until(t, command+" is "+want, 20*time.Second, func() bool {
+		servertest.Until(t, command+" is "+want, testTimeout, func() bool {
 			id := other.Job("q", "b")
 			ends := make(chan string)
 			go func() {
@@ -31,7 +31,7 @@ func TestWait(t *testing.T) {
 				}
 				ends <- outcome
 			}()
-			servertest.Until(t, "it waits", servertest.Patience, func() bool {
+			servertest.Until(t, "it waits", servertest.Timeout, func() bool {
 				return slices.ContainsFunc(all, func(n *servertest.Client) bool { return n.Do("PUBSUB", "CHANNELS", "disqo:job:*") != "*0\r\n" })
 			})
 			require.Equal(t, ":1\r\n", other.Do(command, id))

@@ -13,11 +13,12 @@ import (
 	"github.com/disqo/disqo/server/tests/servertest"
 )
 
-const patience = 20 * time.Second
+const testTimeout = time.Minute
 
 // connectWith returns a client that is closed at the end of the test.
 func connectWith(t *testing.T, o redis.UniversalOptions) *client.Client {
 	t.Helper()
+	o.DialTimeout = testTimeout // a slow machine must not change the choice of a node
 	c := client.New(&o)
 	t.Cleanup(func() { require.NoError(t, c.Close()) })
 	return c
@@ -25,10 +26,14 @@ func connectWith(t *testing.T, o redis.UniversalOptions) *client.Client {
 
 // refusing returns a client to which the broker answers with an error whenever refusal returns one for the request.
 func refusing(t *testing.T, addr string, refusal func(request string) string) *client.Client {
-	return connectWith(t, redis.UniversalOptions{Addrs: []string{addr}, Dialer: func(ctx context.Context, network, addr string) (net.Conn, error) {
+	return connectWith(t, redis.UniversalOptions{Addrs: []string{addr}, Dialer: refusingDialer(refusal)})
+}
+
+func refusingDialer(refusal func(request string) string) func(context.Context, string, string) (net.Conn, error) {
+	return func(ctx context.Context, network, addr string) (net.Conn, error) {
 		conn, err := new(net.Dialer).DialContext(ctx, network, addr)
 		return refusingConn{conn, refusal}, err
-	}})
+	}
 }
 
 type refusingConn struct {

@@ -23,6 +23,9 @@ type Job struct {
 	node   *node       // that delivered it
 	conn   *redis.Conn // a held job ends with it; nil: it does not
 
+	expiries int // leases that ran out
+	crashes  int // connections that closed while they held the job
+
 	result   []byte // nil: none
 	revision revision
 }
@@ -58,7 +61,7 @@ func (j *Job) retries() bool { return j.tag()%2 == 1 }
 // ttl returns the TTL with which the job was added, to within two minutes. An id can say at most 45 days.
 func (j *Job) ttl() time.Duration { return time.Duration(j.tag()&^1) * time.Minute }
 
-// parseJob returns the job in the reply to GETJOB with counters, a token and perhaps tries and kicks, nil if there is none.
+// parseJob returns the job in the reply to GETJOB with counters, a token and perhaps newerFields, nil if there is none.
 func parseJob(reply any) *Job {
 	rows, _ := reply.([]any)
 	if len(rows) == 0 {
@@ -74,14 +77,19 @@ func parseJob(reply any) *Job {
 	body, _ := f[2].(string)
 	j.Body = []byte(body)
 	// Without tries, only nacks count: additional deliveries include takeovers, in which no worker had the job.
-	tries, _ := f[4].(int64)
+	nacks, _ := f[4].(int64)
+	tries := nacks
 	if len(f) >= 11 {
 		tries, _ = f[10].(int64)
 	}
-	j.Tries = int(tries)
+	j.Tries, j.expiries = int(tries), int(max(0, tries-nacks))
 	if len(f) >= 13 {
 		kicks, _ := f[12].(int64)
 		j.Kicks = int(kicks)
+	}
+	if len(f) >= 15 {
+		crashes, _ := f[14].(int64)
+		j.crashes = int(crashes)
 	}
 	j.Token, _ = f[8].(int64)
 	return j
@@ -90,7 +98,8 @@ func parseJob(reply any) *Job {
 // Handler does a job. The job is done if the error is nil. Otherwise it comes again, as its BACKOFF and MAXTRIES say.
 // Without a BACKOFF it waits for 0, 1, 2, 4 ... and at most 300 seconds.
 // With [Bury] it is dead at once, and with [Fail] it ends as a failure. With [Postpone] or [Yield] it comes later, which is no failure.
-// ctx ends when the worker has lost the job, or must stop.
+// ctx ends when the worker has lost the job, or must stop. A handler that stops early must return an error, such as ctx.Err():
+// the job then goes back without using up a try. After a lost lease, nil ends the job only if the handler has not watched ctx.
 type Handler func(ctx context.Context, j *Job) error
 
 // ErrLeaseLost is the cause that ends the context of a handler when another worker may have the job.

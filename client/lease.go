@@ -2,6 +2,7 @@ package client
 
 import (
 	"context"
+	"errors"
 	"sync"
 	"time"
 )
@@ -18,6 +19,7 @@ type lease struct {
 	node  *node         // that renewed the lease last; the one that delivered the job may hang
 	retry time.Duration // the length of the lease; usualLease until the broker has said it
 	until time.Time
+	known bool          // the broker has said when the lease ends
 	again time.Duration // the pause after the last error
 
 	mu      sync.Mutex
@@ -55,19 +57,24 @@ func (l *lease) beat() {
 		defer cancel()
 	}
 	// A node that hangs must leave time to ask another one.
-	a, err := l.c.tell(ctx, l.node, min(l.c.answerTime, max(l.retry/beatParts, time.Second)), l.job, "WORKING")
-	if hasCode(err, "TOOLATE") && l.until.Equal(l.job.got.Add(usualLease)) {
+	limit := max(l.retry/beatParts, time.Second)
+	if !l.known && l.again == 0 {
+		limit = time.Second // the lease may be short
+	}
+	a, err := l.c.tell(ctx, l.node, min(l.c.answerTime, limit), l.job, "WORKING", l.job.delivery())
+	if hasCode(err, "TOOLATE") && !l.known {
 		// A node of version 0.2 renews no lease after half of the TTL, so only SHOW says when this one ends.
 		if shown, err := l.c.show(ctx, l.job); err == nil {
 			l.until = l.job.got.Add(time.Duration(shown.numbers["retry"]) * time.Second)
+			l.known = true
 		}
 	}
 	switch left := time.Until(l.until); {
 	case err == nil && a.value > 0:
-		l.retry = time.Duration(a.value) * time.Second
+		l.retry, l.known = time.Duration(a.value)*time.Second, true
 		l.node, l.until, l.again = a.node, a.asked.Add(l.retry), 0
 		l.beatAfter(min(l.retry/beatParts, longestBeat))
-	case err == nil, left <= 0:
+	case err == nil, errors.Is(err, errElsewhere), left <= 0:
 		l.cancel(ErrLeaseLost)
 	default:
 		l.again = min(max(beatAgain, 2*l.again), l.retry/beatParts, time.Second)

@@ -11,24 +11,16 @@ import (
 	"github.com/redis/go-redis/v9"
 )
 
-// naming returns an OnConnect hook that runs the user's hook, which may be nil, and then names the connection unless it has
-// a name. The broker shows that name as the worker of a job.
-func naming(own func(context.Context, *redis.Conn) error) func(context.Context, *redis.Conn) error {
-	return func(ctx context.Context, conn *redis.Conn) error {
-		if own != nil {
-			if err := own(ctx, conn); err != nil {
-				return err
-			}
-		}
-		err := conn.ClientGetName(ctx).Err()
-		if errors.Is(err, redis.Nil) {
-			err = conn.ClientSetName(ctx, processName()).Err()
-		}
-		if isRefusal(err) {
-			return nil // CLIENT may be disabled, and a worker needs no name to work
-		}
-		return err
+// setName names a connection unless it has a name. The broker shows that name as the worker of a job.
+func setName(ctx context.Context, conn *redis.Conn) error {
+	err := conn.ClientGetName(ctx).Err()
+	if errors.Is(err, redis.Nil) {
+		err = conn.ClientSetName(ctx, processName()).Err()
 	}
+	if isRefusal(err) {
+		return nil // CLIENT may be disabled, and a worker needs no name to work
+	}
+	return err
 }
 
 // processName returns host:pid:program, in the characters that CLIENT SETNAME takes.

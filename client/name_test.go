@@ -30,7 +30,7 @@ func TestWorkerName(t *testing.T) {
 		add(t, c, "other")
 		stop := start(t, client.Worker{Client: c, Queues: []string{"q"}, Handle: returning(nil)})
 		for range 2 {
-			servertest.Until(t, "the worker has "+name, patience, func() bool {
+			servertest.Until(t, "the worker has "+name, testTimeout, func() bool {
 				for line := range strings.Lines(d.Do("CLIENT", "LIST")) {
 					if strings.Contains(line, "cmd=getjob") && strings.Contains(line, name) {
 						return true

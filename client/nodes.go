@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"iter"
 	"math/rand/v2"
 	"net"
 	"slices"
@@ -17,90 +16,99 @@ import (
 
 // nodes are the nodes of a cluster, in the order in which they are tried.
 type nodes struct {
-	options redis.Options
-	given   []string // by the user; these stay in the list
+	options   redis.Options
+	hosts     []string      // of the configured addresses
+	greetTime time.Duration // for connecting and greeting, if another node could be tried instead
+
+	open   context.Context // ends with close
+	cancel context.CancelFunc
+	probes sync.WaitGroup
 
 	mu   sync.Mutex
 	list []*node
 }
 
 type node struct {
-	addr       string
-	redis      *redis.Client
-	blocking   *redis.Client // for commands that wait, such as GETJOB
-	kicksFrom  atomic.Int64  // leave out WITHKICKS before this Unix time: the node or its leader had version 0.3
-	lacksTries atomic.Bool   // the node has version 0.2, which does not know WITHTRIES
+	addr     string
+	id       string // of the node that must answer at a discovered address; "" at a configured one
+	redis    *redis.Client
+	blocking *redis.Client // for commands that wait, such as GETJOB
 
-	listAt time.Time // when it is asked for the other nodes again; zero if it failed or was never used
+	// For each of newerFields, the Unix time before which GETJOB leaves it out: the node or its leader did not know it.
+	lacksUntil [len(newerFields)]atomic.Int64
 
-	failures int
-	notUntil time.Time // after a failure
+	// nodes.mu guards the rest.
+	state    health
+	failures int       // in a row
+	probeAt  time.Time // when an avoided node is probed
+	probing  bool
+	listAt   time.Time // when it is asked for the other nodes again; zero if it failed or was never used
+}
+
+// health is what the client knows about a node.
+type health int
+
+const (
+	unused health = iota
+	healthy
+	avoided // until it answers a probe, or a request that no other node took
+)
+
+// candidate is a node with its health at the start of a call.
+type candidate struct {
+	*node
+	health health
 }
 
 const (
-	firstPause  = 100 * time.Millisecond // until a node is used again after its first failure
-	longestWait = 10 * time.Second       // the same after many
-	newsAgain   = 8                      // after so many failures in a row, the user hears of it again
-	listTimeout = time.Second
-	listAgain   = 10 * time.Second // nodes are added and replaced while a client runs
+	firstPause     = 100 * time.Millisecond // until a node is probed after its first failure
+	longestWait    = 10 * time.Second       // the same after many
+	stallFactor    = 3                      // a node that has stalled a call is avoided for so many times as long
+	newsAgain      = 8                      // after so many failures in a row, the user hears of it again
+	usualGreetTime = time.Second
+	probeWait      = 100 * time.Millisecond // how long a call waits for the probe of a configured address
 )
 
 func (l *nodes) init(o *redis.UniversalOptions) {
 	l.options = connectionOptions(o)
-	l.options.OnConnect = naming(l.options.OnConnect)
-	if l.given = slices.Clone(o.Addrs); len(l.given) == 0 {
-		l.given = []string{"127.0.0.1:7711"}
+	l.greetTime = cmp.Or(max(0, o.DialTimeout), usualGreetTime)
+	l.open, l.cancel = context.WithCancel(context.Background())
+	addrs := o.Addrs
+	if len(addrs) == 0 {
+		addrs = []string{"127.0.0.1:7711"}
 	}
-	for _, a := range l.given {
-		l.add(a)
+	for _, addr := range addrs {
+		if host, _, err := net.SplitHostPort(addr); err == nil {
+			l.hosts = append(l.hosts, host)
+		}
+		l.add(addr, "")
 	}
 }
 
-// add adds a node if it is not in the list.
-func (l *nodes) add(addr string) {
+// add adds a node if its address is not in the list.
+func (l *nodes) add(addr, id string) {
 	if slices.ContainsFunc(l.list, func(n *node) bool { return n.addr == addr }) {
 		return
 	}
+	n := &node{addr: addr, id: id}
 	o := l.options
-	o.Addr = addr
-	n := &node{addr: addr, redis: redis.NewClient(&o)}
+	o.Addr, o.Dialer, o.OnConnect = addr, l.dialer(n), n.onConnect(o.OnConnect)
+	n.redis = newPool(o)
 	// Handlers that wait for jobs would use up a limited pool, and no lease could be renewed.
 	o.PoolSize, o.MaxActiveConns, o.MinIdleConns = connectionsMax, 0, 0
-	n.blocking = redis.NewClient(&o)
+	n.blocking = newPool(o)
 	l.list = append(l.list, n)
 }
 
+func (n *node) configured() bool { return n.id == "" }
+
 func (n *node) close() error { return errors.Join(n.redis.Close(), n.blocking.Close()) }
 
-// check connects to a node that did not answer last time. It returns the error if that fails. go-redis would log each
-// attempt.
-func (l *nodes) check(ctx context.Context, n *node) error {
-	l.mu.Lock()
-	works := n.failures == 0
-	l.mu.Unlock()
-	if works {
-		return nil
-	}
-	o := n.redis.Options()
-	ctx, cancel := context.WithTimeout(ctx, o.DialTimeout)
-	defer cancel()
-	c, err := o.Dialer(ctx, o.Network, n.addr)
-	if err == nil {
-		_ = c.Close()
-	}
-	return err
-}
-
-// count returns how many nodes are known.
-func (l *nodes) count() int {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	return len(l.list)
-}
-
 func (l *nodes) close() error {
+	defer l.probes.Wait()
 	l.mu.Lock()
 	defer l.mu.Unlock()
+	l.cancel()
 	var errs []error
 	for _, n := range l.list {
 		errs = append(errs, n.close())
@@ -108,89 +116,105 @@ func (l *nodes) close() error {
 	return errors.Join(errs...)
 }
 
-// inOrder returns all nodes. first, which may be nil, comes first. But nodes that have failed a moment ago come last:
-// they are tried only if no other one answers.
-func (l *nodes) inOrder(first *node) iter.Seq[*node] {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	now := time.Now()
-	rank := func(n *node) time.Duration {
+// inOrder returns first, which may be nil, then the configured nodes, then the discovered ones. Avoided nodes come last.
+func (l *nodes) inOrder(first *node) []candidate {
+	rank := func(n candidate) int {
 		switch {
-		case n.notUntil.After(now):
-			return n.notUntil.Sub(now)
-		case n == first:
-			return -1
+		case n.health == avoided && n.configured():
+			return 3
+		case n.health == avoided:
+			return 4
+		case n.node == first:
+			return 0
+		case n.configured():
+			return 1
 		}
-		return 0
+		return 2
 	}
-	list := slices.Clone(l.list)
-	slices.SortStableFunc(list, func(a, b *node) int { return cmp.Compare(rank(a), rank(b)) })
-	return slices.Values(list)
+	l.mu.Lock()
+	list := make([]candidate, len(l.list))
+	for i, n := range l.list {
+		list[i] = candidate{n, n.state}
+	}
+	l.mu.Unlock()
+	slices.SortStableFunc(list, func(a, b candidate) int { return rank(a) - rank(b) })
+	return list
 }
 
-// lost notes that a node did not answer, and moves it to the end of the list. It returns for how long the node is
-// avoided, and whether that is news.
-func (l *nodes) lost(n *node) (wait time.Duration, news bool) {
+// lost avoids a node that did not answer, and moves it to the end of the list. It returns when the node is probed, and whether
+// its failure is news.
+func (l *nodes) lost(n *node, waited time.Duration) (wait time.Duration, news bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if n.notUntil.After(time.Now()) {
+	if n.probeAt.After(time.Now()) {
 		return 0, false // another goroutine has noted it
 	}
 	news = n.failures%newsAgain == 0
 	wait = min(firstPause<<min(n.failures, 10), longestWait)
-	wait = wait/2 + rand.N(wait)
+	wait = max(wait/2+rand.N(wait/2), stallFactor*min(waited, longestWait))
 	n.failures++
-	n.notUntil, n.listAt = time.Now().Add(wait), time.Time{}
+	n.state, n.probeAt, n.listAt = avoided, time.Now().Add(wait), time.Time{}
 	if i := slices.Index(l.list, n); i >= 0 {
 		l.list = append(slices.Delete(l.list, i, i+1), n)
 	}
 	return wait, news
 }
 
-// answered notes that a node works. From time to time it asks the node for the others.
-func (l *nodes) answered(ctx context.Context, n *node) {
-	l.mu.Lock()
-	n.failures, n.notUntil = 0, time.Time{}
-	due := time.Until(n.listAt) <= 0
-	if due {
-		n.listAt = time.Now().Add(listAgain)
-	}
-	l.mu.Unlock()
-	if !due {
-		return
-	}
-	n.lacksTries.Store(false) // it may have been upgraded
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), listTimeout)
-	defer cancel()
-	reply, err := n.redis.Do(ctx, "HELLO").Slice()
-	if err != nil {
-		return // it is asked again later
-	}
-	var named []string
-	for _, row := range reply[min(2, len(reply)):] { // 1, the own id, then id, host, port and priority of each node
-		if f, ok := row.([]any); ok && len(f) >= 3 {
-			host, _ := f[1].(string)
-			port, _ := f[2].(string)
-			if host != "" && port != "" {
-				named = append(named, net.JoinHostPort(host, port))
-			}
-		}
-	}
-	l.update(named)
-}
-
-// update adds the nodes that HELLO has named. It removes the others, unless they work or the user gave them.
-func (l *nodes) update(named []string) {
+// question makes the next call probe a node that may or may not have failed.
+func (l *nodes) question(n *node) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	for _, addr := range named {
-		l.add(addr)
+	n.state = avoided
+}
+
+// answered records that a node works, and reports whether it is time to ask it for the others.
+func (l *nodes) answered(n *node) (listDue bool) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	n.state, n.failures, n.probeAt = healthy, 0, time.Time{}
+	listDue = time.Until(n.listAt) <= 0
+	if listDue {
+		n.listAt = time.Now().Add(listAgain)
 	}
-	l.list = slices.DeleteFunc(l.list, func(n *node) bool {
-		gone := n.listAt.IsZero() && !slices.Contains(named, n.addr) && !slices.Contains(l.given, n.addr)
-		if gone {
-			_ = n.close()
+	return listDue
+}
+
+// probeAvoided starts the probes that are due. They run in the background, so that a frozen node stalls no call. It waits a moment
+// for a configured address, so that a client that is rarely used returns there too.
+func (l *nodes) probeAvoided(ctx context.Context) {
+	var awaited context.Context
+	l.mu.Lock()
+	for _, n := range l.list {
+		due := n.state == avoided && !n.probing && time.Until(n.probeAt) <= 0
+		if !due || len(l.list) == 1 || l.open.Err() != nil {
+			continue
 		}
-		return gone
-	})
+		n.probing = true
+		running, done := context.WithCancel(ctx)
+		l.probes.Go(func() {
+			defer done()
+			l.probe(n)
+		})
+		if n.configured() {
+			awaited = running
+		}
+	}
+	l.mu.Unlock()
+	if awaited != nil {
+		pause(awaited, probeWait)
+	}
+}
+
+// probe ends the avoidance of a node if it answers. Its failures still count until it has served a request.
+func (l *nodes) probe(n *node) {
+	err := candidate{n, avoided}.greet(l.open, l.options.DialTimeout)
+	if err != nil {
+		l.lost(n, 0)
+	}
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	n.probing = false
+	if err == nil {
+		n.state = healthy
+	}
 }

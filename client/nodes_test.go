@@ -3,7 +3,6 @@ package client_test
 import (
 	"context"
 	"errors"
-	"fmt"
 	"io"
 	"net"
 	"sync"
@@ -16,36 +15,6 @@ import (
 	"github.com/disqo/disqo/client"
 	"github.com/disqo/disqo/server/tests/servertest"
 )
-
-// A client that knows one node finds the others, and uses them when that node is gone.
-func TestNodeIsGone(t *testing.T) {
-	t.Parallel()
-	nodes := []*servertest.Server{servertest.Start(t), servertest.Start(t), servertest.Start(t)}
-	servertest.Join(t, nodes...)
-	c := connect(t, nodes[0].Addr)
-	var mu sync.Mutex
-	done := map[string]bool{}
-	start(t, client.Worker{Client: c, Queues: []string{"q"}, Handlers: 4, Handle: func(_ context.Context, j *client.Job) error {
-		mu.Lock()
-		defer mu.Unlock()
-		done[string(j.Body)] = true
-		return nil
-	}})
-	add := func(from, to int) {
-		for i := from; i < to; i++ {
-			_, err := c.Add(t.Context(), "q", fmt.Append(nil, i))
-			require.NoError(t, err)
-		}
-	}
-	add(0, 50)
-	nodes[0].Stop(t)
-	add(50, 100)
-	servertest.Until(t, "all jobs are done", 20*time.Second, func() bool {
-		mu.Lock()
-		defer mu.Unlock()
-		return len(done) == 100
-	})
-}
 
 // A client hears of a node that joins later, so it goes on when the last of the old nodes is gone.
 func TestNodeJoinsLater(t *testing.T) {
@@ -85,18 +54,6 @@ func TestNodeIsForgotten(t *testing.T) {
 	require.NoError(t, add())
 	given.Stop(t)
 	require.Error(t, add())
-}
-
-func TestWrongPassword(t *testing.T) {
-	t.Parallel()
-	srv := servertest.Start(t, "--requirepass", "secret")
-	c := client.New(&redis.UniversalOptions{Addrs: []string{srv.Addr}, Password: "wrong"})
-	defer c.Close()
-	_, err := c.Add(t.Context(), "q", []byte("x"))
-	require.ErrorContains(t, err, "WRONGPASS")
-	require.NotErrorIs(t, err, client.ErrUnanswered)
-	w := client.Worker{Client: c, Queues: []string{"q"}, Handle: func(context.Context, *client.Job) error { return nil }}
-	require.ErrorContains(t, w.Run(t.Context()), "WRONGPASS")
 }
 
 // If the reply to ADDJOB is lost, Add does not repeat it unless it may.

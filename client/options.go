@@ -2,8 +2,6 @@ package client
 
 import (
 	"cmp"
-	"context"
-	"net"
 	"slices"
 
 	"github.com/redis/go-redis/v9"
@@ -27,17 +25,6 @@ func connectionOptions(given *redis.UniversalOptions) redis.Options {
 	// places, even if the node is back.
 	o.PipelinePoolSize = cmp.Or(o.PipelinePoolSize, -1)
 	o.DialTimeout = cmp.Or(o.DialTimeout, usualAnswerTime) // a TLS handshake has no other limit
-	dial := o.Dialer
-	if dial == nil {
-		dial = redis.NewDialer(new(o))
-	}
-	o.Dialer = func(ctx context.Context, network, addr string) (net.Conn, error) {
-		c, err := dial(ctx, network, addr)
-		if err != nil {
-			return nil, notExecuted{err}
-		}
-		return c, nil
-	}
 	return o
 }
 

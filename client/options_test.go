@@ -35,7 +35,8 @@ func TestOptions(t *testing.T) {
 			srv := servertest.Start(t, "--tls-port", "0", "--tls-cert-file", cert, "--tls-key-file", key,
 				"--user", "ann", "on", ">s3cret", "~q", "allchannels", "+@produce", "+@consume", "+@inspect")
 			o := test.options
-			if o.Addrs = []string{srv.Addr}; o.TLSConfig != nil {
+			o.Addrs = []string{srv.Addr}
+			if o.TLSConfig != nil {
 				o.Addrs[0] = "127.0.0.1:" + srv.Dial(t).Info("server", "tls_port")
 			}
 			c := connectWith(t, o)
@@ -57,9 +58,9 @@ func TestSmallPool(t *testing.T) {
 	srv := servertest.Start(t)
 	c, d := connectWith(t, redis.UniversalOptions{Addrs: []string{srv.Addr}, PoolSize: 1, MaxActiveConns: 1}), srv.Dial(t)
 	start(t, client.Worker{Client: c, Queues: []string{"q"}, Handlers: 3, Held: true, Handle: returning(nil)})
-	servertest.Until(t, "all handlers wait", patience, func() bool { return d.Info("clients", "blocked_clients") == "3" })
+	servertest.Until(t, "all handlers wait", testTimeout, func() bool { return d.Info("clients", "blocked_clients") == "3" })
 	add(t, c, "q")
-	servertest.Until(t, "the job is done", patience, func() bool { return d.Info("stats", "total_jobs_acked") == "1" })
+	servertest.Until(t, "the job is done", testTimeout, func() bool { return d.Info("stats", "total_jobs_acked") == "1" })
 }
 
 func TestOptionsWithoutEffect(t *testing.T) {
@@ -80,5 +81,20 @@ func TestDialerFails(t *testing.T) {
 	c := connectWith(t, redis.UniversalOptions{Dialer: func(context.Context, string, string) (net.Conn, error) { return nil, noTunnel }})
 	_, err := c.Add(t.Context(), "q", nil)
 	require.ErrorIs(t, err, noTunnel)
+	require.NotErrorIs(t, err, client.ErrUnanswered)
+}
+
+// An idle TLS connection that the node has closed is not used for ADDJOB.
+func TestClosedTLSConnection(t *testing.T) {
+	t.Parallel()
+	ca := servertest.NewAuthority(t)
+	cert, key := ca.Issue("broker")
+	srv := servertest.Start(t, "--tls-port", "0", "--tls-cert-file", cert, "--tls-key-file", key)
+	c := connectWith(t, redis.UniversalOptions{Addrs: []string{"127.0.0.1:" + srv.Dial(t).Info("server", "tls_port")}, TLSConfig: ca.Client("worker")})
+	_, err := c.Do(t.Context(), "GETJOB", "TIMEOUT", 200, "FROM", "q")
+	require.ErrorIs(t, err, redis.Nil, "the check's deadline does not apply to commands")
+	srv.Stop(t)
+	_, err = c.Add(t.Context(), "q", nil)
+	require.Error(t, err)
 	require.NotErrorIs(t, err, client.ErrUnanswered)
 }

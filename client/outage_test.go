@@ -20,7 +20,7 @@ func TestWaitChangesNode(t *testing.T) {
 		outcome, _ := c.Wait(t.Context(), id)
 		outcomes <- outcome
 	}()
-	servertest.Until(t, "it waits", patience, func() bool { return first.Do("PUBSUB", "CHANNELS") != "*0\r\n" })
+	servertest.Until(t, "it waits", testTimeout, func() bool { return first.Do("PUBSUB", "CHANNELS") != "*0\r\n" })
 	nodes[0].Stop(t)
 	require.Equal(t, ":1\r\n", second.Do("BURY", id))
 	require.Equal(t, client.Dead, next(t, outcomes))

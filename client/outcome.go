@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"math"
-	"slices"
 	"time"
 )
 
@@ -15,13 +14,10 @@ const (
 	firstBackoff   = time.Second
 	longestBackoff = 300 * time.Second
 
-	// These come first among the options, so that tell can leave them out.
+	// These come first among the options, so that a report can leave them out.
 	restGroup  = "GROUP"
 	yieldPlace = "YIELD"
 	asFailure  = "FAILED"
-
-	// elsewhereTime is how long a handler waits for a node that has its job while other nodes work, and may have jobs for it.
-	elsewhereTime = 5 * time.Second
 )
 
 // outcome returns the command that tells the broker how a job ended, with its options. The lease is still being renewed.
@@ -39,6 +35,14 @@ func (h *handler) outcome(ctx context.Context, j *Job, err error) (command strin
 			return "NACK", later.options("FREE")
 		}
 		return h.postpone(ctx, j, later)
+	}
+	if ctx.Err() != nil {
+		h.log.Warn("disqo: a job is given back, because its lease was lost", "id", j.ID, "queue", j.Queue, "error", err)
+		return "NACK", []any{"FREE"}
+	}
+	if lacksRoom(err) && j.retries() {
+		h.log.Warn("disqo: a job is postponed, because its follow-up was refused", "id", j.ID, "queue", j.Queue, "error", err)
+		return h.postpone(ctx, j, h.w.Client.untilRoom(ctx, j.Queue))
 	}
 	return h.fail(ctx, j, err)
 }
@@ -90,7 +94,8 @@ func (h *handler) postpone(ctx context.Context, j *Job, later postponed) (comman
 // replace is the outcome of a postponed job whose TTL the broker cannot extend, as in version 0.3. The job's group does not rest: that
 // takes a job that waits after a NACK.
 func (h *handler) replace(ctx context.Context, j *Job, shown fields, d time.Duration) (command string, options []any) {
-	id, err := h.w.Client.Add(context.WithoutCancel(ctx), j.Queue, j.nextBody(), append(sameOptions(shown), Delay(d), Repeat())...)
+	once := Unique(j.key("replacement"), followUpKeyTime)
+	id, err := h.w.Client.Add(context.WithoutCancel(ctx), j.Queue, j.nextBody(), append(sameOptions(shown), Delay(d), once)...)
 	if err != nil {
 		return h.fail(ctx, j, fmt.Errorf("postponed beyond its TTL, but no new job can replace it: %w", err))
 	}
@@ -131,56 +136,4 @@ func (h *handler) show(ctx context.Context, j *Job) (shown fields, known bool) {
 		})
 	}
 	return shown, err == nil
-}
-
-// tell sends the end of a job to one node after another. If none takes it, tell repeats that until the lease is over or
-// ctx ends. A result that no node takes is left out, so that the job does not run again because of it.
-func (h *handler) tell(ctx context.Context, j *Job, first *node, until time.Time, command string, options ...any) {
-	c := h.w.Client
-	begins := func(option string) bool { return len(options) > 0 && options[0] == option }
-	withResult := begins("RESULT")
-	all := slices.Concat(options, j.revision.options(command))
-	unrevised := func(err error) bool { return len(all) > len(options) && refusesRevision(err) }
-	final := func(err error) bool {
-		return err == nil || isRefusal(err) || unrevised(err) || withResult && hasCode(err, "OOM")
-	}
-	changed, err := c.tell(context.Background(), first, c.answerTime, j, command, all...)
-	if !final(err) {
-		ctx, cancel := context.WithDeadline(ctx, until)
-		defer cancel()
-		began := time.Now()
-		for wait := idlePause; !final(err) && pause(ctx, wait); wait = min(2*wait, longestPause) {
-			changed, err = c.tell(ctx, first, c.answerTime, j, command, all...)
-			if errors.Is(err, errElsewhere) && time.Since(began) > elsewhereTime {
-				break
-			}
-		}
-	}
-	if err != nil && withResult {
-		h.dropResult(j, err)
-		h.tell(ctx, j, first, until, command)
-	} else if short := withShortReason(options, err); short != nil {
-		h.tell(ctx, j, first, until, command, short...)
-	} else if unrevised(err) && j.revision.instead != nil {
-		command, options = j.revision.instead()
-		j.revision = revision{}
-		h.tell(ctx, j, first, until, command, options...)
-	} else if unrevised(err) {
-		h.log.Error("disqo: a job is given back without its new body and TTL", "id", j.ID, "queue", j.Queue, "error", err)
-		j.revision = revision{}
-		h.tell(ctx, j, first, until, command, options...)
-	} else if isRefusal(err) && begins(asFailure) {
-		h.log.Error("disqo: a failed job is acknowledged as done", "id", j.ID, "queue", j.Queue, "error", err)
-		h.tell(ctx, j, first, until, command)
-	} else if isRefusal(err) && begins(yieldPlace) {
-		h.log.Error("disqo: a job is postponed, but keeps its place", "id", j.ID, "queue", j.Queue, "error", err)
-		h.tell(ctx, j, first, until, command, options[1:]...)
-	} else if isRefusal(err) && begins(restGroup) {
-		h.log.Error("disqo: a job is postponed without its group", "id", j.ID, "queue", j.Queue, "error", err)
-		h.tell(ctx, j, first, until, command, options[1:]...)
-	} else if err != nil {
-		h.log.Error("disqo: the broker did not hear how a job ended, so it comes again", "id", j.ID, "command", command, "error", err)
-	} else if changed.value == 0 && j.retries() {
-		h.log.Warn("disqo: another worker may have the job by now", "id", j.ID, "command", command)
-	}
 }

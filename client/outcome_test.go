@@ -87,7 +87,7 @@ func TestPostponeByZero(t *testing.T) {
 	add(t, c, "q")
 	ended(t, c, returning(client.Postpone(0)))
 	require.NotContains(t, next(t, sent), "DELAY")
-	servertest.Until(t, "the job waits", patience, func() bool { return strings.Contains(next(t, sent), "DELAY $1 1 $4 FREE") })
+	servertest.Until(t, "the job waits", testTimeout, func() bool { return strings.Contains(next(t, sent), "DELAY $1 1 $4 FREE") })
 }
 
 func TestBuryWithoutError(t *testing.T) {
@@ -164,7 +164,8 @@ func TestPassingErrors(t *testing.T) {
 			})
 			add(t, c, "q")
 			next(t, ended(t, c, returning(nil)))
-			require.Equal(t, "1", srv.Dial(t).Info("stats", "total_jobs_acked"))
+			d := srv.Dial(t)
+			servertest.Until(t, "the job is done", testTimeout, func() bool { return d.Info("stats", "total_jobs_acked") == "1" })
 		})
 	}
 }

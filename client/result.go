@@ -33,6 +33,8 @@ var waitTime = 5 * time.Second
 // WaitResult waits until a job has ended, or ctx ends. It changes to another node if one is lost, and outlasts outages.
 // Add the job with Keep: otherwise it is Gone if it ends while no node knows of the wait.
 func (c *Client) WaitResult(ctx context.Context, id string) (Outcome, error) {
+	resume := c.suspendIsolation(ctx)
+	defer resume()
 	for wait := idlePause; ; {
 		var reply []any
 		err := c.try(ctx, waitTime+c.answerTime, true, nil, func(limited context.Context, n *node) (err error) {

@@ -29,7 +29,7 @@ func resulting(result []byte, err error) client.Handler {
 
 func waitResult(t *testing.T, c *client.Client, id string) client.Outcome {
 	t.Helper()
-	ctx, cancel := context.WithTimeout(t.Context(), patience)
+	ctx, cancel := context.WithTimeout(t.Context(), testTimeout)
 	defer cancel()
 	o, err := c.WaitResult(ctx, id)
 	require.NoError(t, err)
@@ -130,7 +130,7 @@ func TestWaitResultOutlastsItsNode(t *testing.T) {
 		outcomes <- o
 	}()
 	d := nodes[0].Dial(t)
-	servertest.Until(t, "it waits", patience, func() bool { return strings.Contains(d.Do("CLIENT", "LIST"), "cmd=waitjob") })
+	servertest.Until(t, "it waits", testTimeout, func() bool { return strings.Contains(d.Do("CLIENT", "LIST"), "cmd=waitjob") })
 	nodes[0].Stop(t)
 	require.Equal(t, ":1\r\n", nodes[1].Dial(t).Do("ACKJOB", id, "RESULT", "sent"))
 	require.Equal(t, client.Outcome{Status: client.Done, Result: []byte("sent")}, next(t, outcomes))

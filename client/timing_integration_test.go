@@ -19,11 +19,18 @@ import (
 	"github.com/redis/go-redis/v9"
 	"github.com/stretchr/testify/require"
 
-	"github.com/disqo/disqo/bench"
 	"github.com/disqo/disqo/client"
 	"github.com/disqo/disqo/client/disqotest"
+	"github.com/disqo/disqo/server/tests/process"
 	"github.com/disqo/disqo/server/tests/servertest"
 )
+
+// withShortLease runs a scenario with a RETRY that its worker must renew in time. A stall of the machine can spoil that, so longer
+// ones follow.
+func withShortLease(t *testing.T, kept func(retry time.Duration) bool) {
+	t.Helper()
+	require.True(t, kept(time.Second) || kept(4*time.Second) || kept(15*time.Second), "the worker keeps its lease")
+}
 
 // A job that another node takes over has used up no try.
 func TestTakeoverIsNoTry(t *testing.T) {
@@ -66,29 +73,30 @@ func TestOlderNode(t *testing.T) {
 // A job that has waited for most of its TTL stays with its worker. The handler hears when the TTL ends.
 func TestLeaseUntilTTL(t *testing.T) {
 	t.Parallel()
-	b := disqotest.Start(t)
-	beats := make(chan struct{}, 100)
-	c := refusing(t, b.Addr, func(request string) string {
-		if strings.Contains(request, "WORKING") {
-			beats <- struct{}{}
-		}
-		return ""
+	withShortLease(t, func(retry time.Duration) bool {
+		b := disqotest.Start(t)
+		var beats atomic.Int32
+		c := refusing(t, b.Addr, func(request string) string {
+			if strings.Contains(request, "WORKING") {
+				beats.Add(1)
+			}
+			return ""
+		})
+		id := add(t, c, "q", client.Retry(retry), client.TTL(10*time.Minute))
+		b.Advance(8 * time.Minute)
+		causes := make(chan error, 100)
+		ended(t, c, func(ctx context.Context, _ *client.Job) error {
+			<-ctx.Done()
+			causes <- context.Cause(ctx)
+			return nil
+		})
+		servertest.Until(t, "the first lease is over", testTimeout, func() bool { return beats.Load() >= 5 })
+		fields := show(t, c, id)
+		kept := len(causes) == 0 && fields["state"] == "active" && fields["additional-deliveries"] == int64(0)
+		b.Advance(2 * time.Minute)
+		require.ErrorIs(t, next(t, causes), client.ErrLeaseLost)
+		return kept
 	})
-	id := add(t, c, "q", client.Retry(2*time.Second), client.TTL(10*time.Minute))
-	b.Advance(8 * time.Minute)
-	causes := make(chan error, 10)
-	ended(t, c, func(ctx context.Context, _ *client.Job) error {
-		<-ctx.Done()
-		causes <- context.Cause(ctx)
-		return nil
-	})
-	for range 5 {
-		next(t, beats)
-	}
-	require.Empty(t, causes)
-	require.Subset(t, show(t, c, id), map[string]any{"state": "active", "additional-deliveries": int64(0)})
-	b.Advance(2 * time.Minute)
-	require.ErrorIs(t, next(t, causes), client.ErrLeaseLost)
 }
 
 // The node that delivered a job answers no WORKING. The lease is renewed at another node from then on.
@@ -106,12 +114,12 @@ func TestLeaseAtAnotherNode(t *testing.T) {
 			return beat && addr == nodes[0].Addr
 		}}, err
 	}})
-	add(t, c, "q", client.Retry(2*time.Second), client.Sync(2))
+	add(t, c, "q", client.Retry(time.Minute), client.Sync(2))
 	ended(t, c, func(context.Context, *client.Job) error {
 		<-t.Context().Done()
 		return nil
 	})
-	for _, i := range []int{0, 1, 1, 1} {
+	for _, i := range []int{0, 0, 1, 1} { // a configured address gets a second connection
 		require.Equal(t, nodes[i].Addr, next(t, beats))
 	}
 }
@@ -119,8 +127,11 @@ func TestLeaseAtAnotherNode(t *testing.T) {
 func TestReadTimeout(t *testing.T) {
 	t.Parallel()
 	c := connectWith(t, redis.UniversalOptions{Addrs: []string{servertest.Start(t).Addr}, ReadTimeout: 50 * time.Millisecond})
-	_, err := c.Do(t.Context(), "GETJOB", "TIMEOUT", 4000, "FROM", "q")
-	require.ErrorIs(t, err, client.ErrUnanswered)
+	servertest.Until(t, "the command goes unanswered", testTimeout, func() bool { // on a slow machine, the handshake can time out first
+		_, err := c.Do(t.Context(), "GETJOB", "TIMEOUT", 4000, "FROM", "q")
+		require.NotErrorIs(t, err, redis.Nil)
+		return errors.Is(err, client.ErrUnanswered)
+	})
 }
 
 // After many failed attempts, the first job is added as soon as any node is back, and a worker gets it.
@@ -129,7 +140,7 @@ func TestLongOutage(t *testing.T) {
 	dir, err := os.MkdirTemp("", "outage") // the path of a socket must be short
 	require.NoError(t, err)
 	t.Cleanup(func() { require.NoError(t, os.RemoveAll(dir)) })
-	socket, port := filepath.Join(dir, "sock"), strconv.Itoa(bench.FreePort())
+	socket, port := filepath.Join(dir, "sock"), strconv.Itoa(process.FreePort())
 	for addr, directives := range map[string][]string{"127.0.0.1:" + port: {"--port", port}, socket: {"--unixsocket", socket}} {
 		c := connect(t, filepath.Join(dir, "a"), addr, filepath.Join(dir, "b"))
 		c.Log = slog.New(slog.DiscardHandler)
@@ -154,24 +165,24 @@ func TestLongOutage(t *testing.T) {
 // A job that takes longer than its RETRY runs once.
 func TestLongJob(t *testing.T) {
 	t.Parallel()
-	srv := servertest.Start(t)
-	c := connect(t, srv.Addr)
-	_, err := c.Add(t.Context(), "q", nil, client.Retry(time.Second))
-	require.NoError(t, err)
-	var runs atomic.Int32
-	done := make(chan struct{})
-	start(t, client.Worker{Client: c, Queues: []string{"q"}, Handlers: 2, Handle: func(ctx context.Context, _ *client.Job) error {
-		runs.Add(1)
-		select {
-		case <-time.After(2500 * time.Millisecond):
-		case <-ctx.Done():
-		}
-		close(done)
-		return ctx.Err()
-	}})
-	<-done
-	servertest.Until(t, "the job is done", 10*time.Second, func() bool { return srv.Dial(t).Info("jobs", "registered_jobs") == "0" })
-	require.EqualValues(t, 1, runs.Load())
+	withShortLease(t, func(retry time.Duration) bool {
+		srv := servertest.Start(t)
+		c, d := connect(t, srv.Addr), srv.Dial(t)
+		add(t, c, "q", client.Retry(retry))
+		var runs atomic.Int32
+		start(t, client.Worker{Client: c, Queues: []string{"q"}, Handlers: 2, Handle: func(ctx context.Context, _ *client.Job) error {
+			if runs.Add(1) > 1 {
+				return nil
+			}
+			select {
+			case <-time.After(retry * 5 / 2):
+			case <-ctx.Done():
+			}
+			return ctx.Err()
+		}})
+		servertest.Until(t, "the job is done", testTimeout, func() bool { return d.Info("jobs", "registered_jobs") == "0" })
+		return runs.Load() == 1
+	})
 }
 
 // The node that delivered a job is killed while the job fails, and the next node does not know the job.
@@ -180,7 +191,7 @@ func TestFailureReachesTheNodeThatHasTheJob(t *testing.T) {
 	nodes := []*servertest.Server{servertest.Start(t), servertest.Start(t), servertest.Start(t)}
 	servertest.Join(t, nodes...)
 	var queue string
-	servertest.Until(t, "one node has no copy", 20*time.Second, func() bool { // a slow node causes a third copy
+	servertest.Until(t, "one node has no copy", testTimeout, func() bool { // a slow node causes a third copy
 		queue += "q"
 		id := nodes[0].Dial(t).Job(queue, "x", "REPLICATE", "2")
 		knows := func(i int) bool { return strings.Contains(nodes[i].Dial(t).Do("SHOW", id), id) }
@@ -192,7 +203,8 @@ func TestFailureReachesTheNodeThatHasTheJob(t *testing.T) {
 	var count atomic.Int32
 	runs := make(chan int32, 2)
 	start(t, client.Worker{Client: connect(t, nodes[0].Addr, nodes[1].Addr, nodes[2].Addr), Queues: []string{queue}, Handle: func(context.Context, *client.Job) error {
-		if runs <- count.Add(1); count.Load() > 1 {
+		runs <- count.Add(1)
+		if count.Load() > 1 {
 			return nil
 		}
 		nodes[0].Stop(t)

@@ -20,6 +20,8 @@ const (
 // Wait waits until a job has ended, and returns Done, Dead or Gone. A job that is done is forgotten soon, and then Gone:
 // begin to wait before that, or add the job with Keep.
 func (c *Client) Wait(ctx context.Context, id string) (outcome string, err error) {
+	resume := c.suspendIsolation(ctx)
+	defer resume()
 	if _, err := c.Do(ctx, "WAITJOB", id, 1); isRefusal(err) {
 		return "", err // this is no id, or the user has no right to know
 	}
@@ -62,7 +64,8 @@ func (n *node) wait(ctx context.Context, id string, answerTime time.Duration) (o
 			outcome, _, _ = strings.Cut(m.Payload, " ")
 			return outcome, nil
 		}
-		if pinged = !pinged && errors.Is(err, os.ErrDeadlineExceeded); pinged {
+		pinged = !pinged && errors.Is(err, os.ErrDeadlineExceeded)
+		if pinged {
 			err = step(func(ctx context.Context) error { return s.Ping(ctx) })
 		}
 	}

@@ -60,8 +60,9 @@ func (w *Worker) Run(ctx context.Context) error {
 	})()
 	var running sync.WaitGroup
 	var warnShow sync.Once
+	reports := &backlog{slots: make(chan struct{}, backlogMax)}
 	for range max(1, w.Handlers) {
-		h := &handler{w: w, log: cmp.Or(w.Log, w.Client.log()), queues: w.Queues, warnShow: &warnShow}
+		h := &handler{w: w, log: cmp.Or(w.Log, w.Client.log()), queues: w.Queues, warnShow: &warnShow, backlog: reports}
 		var work func()
 		work = func() {
 			exited := true
@@ -70,7 +71,7 @@ func (w *Worker) Run(ctx context.Context) error {
 					running.Go(work)
 				}
 			}()
-			if err := h.run(ctx, handling); err != nil {
+			if err := h.run(ctx, context.WithValue(handling, workerKey{}, runningWorker{handling, &w.Client.isolation})); err != nil {
 				stop(&refused{err})
 			}
 			exited = false
@@ -78,6 +79,7 @@ func (w *Worker) Run(ctx context.Context) error {
 		running.Go(work)
 	}
 	running.Wait()
+	reports.repeating.Wait()
 	var r *refused
 	if errors.As(context.Cause(ctx), &r) {
 		return r.error
@@ -85,15 +87,24 @@ func (w *Worker) Run(ctx context.Context) error {
 	return nil
 }
 
+// runningWorker is what a handler's calls know about its worker. The handler's context has it under workerKey.
+type runningWorker struct {
+	handling  context.Context // ends when StopTime is over
+	isolation *isolation
+}
+
+type workerKey struct{}
+
 // refused is why a worker cannot work.
 type refused struct{ error }
 
-// handler does one job at a time. So no job waits while its lease runs.
+// handler does one job at a time. It fetches only when it is free, so a job that never started uses up no try.
 type handler struct {
 	w        *Worker
 	log      *slog.Logger
 	queues   []string   // in the order of the next GETJOB
 	warnShow *sync.Once // shared by the handlers of a worker
+	backlog  *backlog   // also shared
 
 	postponedAt time.Time // when it last gave a job back with Postpone(0)
 }
@@ -101,39 +112,55 @@ type handler struct {
 // run gets and does jobs until ctx ends. The jobs themselves end with handling.
 func (h *handler) run(ctx, handling context.Context) error {
 	for wait := idlePause; ctx.Err() == nil; {
-		j, err := h.w.Client.fetch(ctx, h.queues, h.w.Held)
-		switch {
-		case j != nil && ctx.Err() != nil: // it came when the worker was about to stop
-			if j.retries() {
-				h.tell(ctx, j, j.node, j.got, "NACK", "FREE")
-				j.release()
-			} else {
-				h.do(handling, j) // nobody else would get it
-			}
-		case j != nil:
-			if h.w.RoundRobin {
-				next := slices.Index(h.queues, j.Queue) + 1
-				h.queues = slices.Concat(h.queues[next:], h.queues[:next])
-			}
-			h.do(handling, j)
-			wait = idlePause
+		switch err := h.next(ctx, handling); {
 		case err == nil || errors.Is(err, redis.Nil):
 			wait = idlePause
 		case isRefusal(err):
 			return err
 		default:
-			pause(ctx, wait/2+rand.N(wait))
+			pause(ctx, wait/2+rand.N(wait/2))
 			wait = min(2*wait, longestPause)
 		}
 	}
 	return nil
 }
 
+// next fetches one job, and runs it or gives it back.
+func (h *handler) next(ctx, handling context.Context) error {
+	c := h.w.Client
+	if !c.isolation.enter(ctx) {
+		return nil
+	}
+	defer c.isolation.leave()
+	j, err := c.fetch(ctx, h.queues, h.w.Held)
+	if j == nil {
+		return err
+	}
+	if _, finished := h.backlog.succeeded.Load(j.ID); finished {
+		j.release()
+		return nil
+	}
+	j.client = c
+	l := keepLease(handling, c, j)
+	end, admitted := c.isolation.admit(ctx, c.isSuspect(ctx, j))
+	defer end()
+	mayStart := admitted && ctx.Err() == nil && l.ctx.Err() == nil
+	if !mayStart && j.retries() { // nobody else would get a job with RETRY 0
+		first, until := l.stop()
+		h.report(handling, &report{job: j, command: "NACK", options: []any{"FREE"}, first: first, until: until})
+		return nil
+	}
+	if h.w.RoundRobin {
+		next := slices.Index(h.queues, j.Queue) + 1
+		h.queues = slices.Concat(h.queues[next:], h.queues[:next])
+	}
+	h.do(handling, j, l)
+	return nil
+}
+
 // do calls the function for a job, and tells the broker how it ended, also if the function does not return.
-func (h *handler) do(ctx context.Context, j *Job) {
-	defer j.release()
-	j.client = h.w.Client
-	l := keepLease(ctx, h.w.Client, j)
+func (h *handler) do(ctx context.Context, j *Job, l *lease) {
+	began := time.Now()
 	var err error
 	returned := false
 	defer func() {
@@ -144,14 +171,18 @@ func (h *handler) do(ctx context.Context, j *Job) {
 		} else if !returned {
 			err = &crashed{"the handler called runtime.Goexit", debug.Stack()}
 		}
-		took := time.Since(j.got)
+		took := time.Since(began)
 		command, options := h.outcome(l.ctx, j, err)
 		first, until := l.stop()
-		h.tell(ctx, j, first, until, command, options...)
+		h.report(ctx, &report{job: j, command: command, options: options, revision: j.revision, success: err == nil, first: first, until: until})
 		if h.w.Done != nil {
 			h.w.Done(j, took, err)
 		}
 	}()
-	err = h.w.Handle(l.ctx, j)
+	handling := &handlerContext{Context: l.ctx}
+	err = h.w.Handle(handling, j)
 	returned = true
+	if err == nil && handling.mayHaveGivenUp() {
+		err = ErrLeaseLost
+	}
 }

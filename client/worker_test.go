@@ -47,7 +47,7 @@ func next[T any](t *testing.T, c <-chan T) (value T) {
 	t.Helper()
 	select {
 	case value = <-c:
-	case <-time.After(patience):
+	case <-time.After(testTimeout):
 		t.Fatal("nothing came")
 	}
 	return value
@@ -79,7 +79,7 @@ func TestWorker(t *testing.T) {
 		return nil
 	}})
 	d := srv.Dial(t)
-	servertest.Until(t, "all jobs are done", servertest.Patience, func() bool {
+	servertest.Until(t, "all jobs are done", servertest.Timeout, func() bool {
 		return d.Info("jobs", "registered_jobs") == "2" && strings.Contains(d.Do("SHOW", bad), "dead")
 	})
 	stop()
@@ -105,7 +105,7 @@ func TestLeaseAfterAnEarlyOutage(t *testing.T) {
 		<-t.Context().Done()
 		return nil
 	}})
-	servertest.Until(t, "a WORKING is sent", 20*time.Second, func() bool { return beats.Load() > 5 })
+	servertest.Until(t, "a WORKING is sent", testTimeout, func() bool { return beats.Load() > 5 })
 }
 
 // failingConn does not send the requests that fails picks.
@@ -148,7 +148,7 @@ func TestLostLease(t *testing.T) {
 	t.Parallel()
 	srv := servertest.StartVirtual(t)
 	c := connect(t, srv.Addr)
-	id, err := c.Add(t.Context(), "q", nil, client.Retry(time.Second))
+	id, err := c.Add(t.Context(), "q", nil, client.Retry(time.Minute))
 	require.NoError(t, err)
 	running, stop := context.WithCancel(t.Context())
 	defer stop()
@@ -164,10 +164,10 @@ func TestLostLease(t *testing.T) {
 	<-running.Done()
 	d, other := srv.Dial(t), srv.Dial(t)
 	other.Send("GETJOB WITHTOKEN FROM q\r\n")
-	servertest.Until(t, "the other consumer waits", servertest.Patience, func() bool { return d.Info("clients", "blocked_clients") == "1" })
+	servertest.Until(t, "the other consumer waits", servertest.Timeout, func() bool { return d.Info("clients", "blocked_clients") == "1" })
 	require.Equal(t, ":1\r\n", d.Do("ENQUEUE", id))
 	require.Contains(t, other.Raw(), id)
 	require.NoError(t, <-stopped)
 	require.ErrorIs(t, cause, client.ErrLeaseLost)
-	require.Contains(t, d.Do("SHOW", id), id, "the late ACKJOB must not remove the job")
+	require.Contains(t, d.Do("SHOW", id), id, "a handler that gives up must not remove the job")
 }

@@ -2,7 +2,6 @@ package cluster
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"log/slog"
 	"net"
@@ -12,6 +11,7 @@ import (
 	"syscall"
 	"time"
 
+	"github.com/disqo/disqo/aof/errno"
 	"github.com/disqo/disqo/cluster/bind"
 )
 
@@ -53,7 +53,7 @@ func openEndpoints(addrs []netip.Addr, port int) ([]endpoint, int, error) {
 			return endpoints, p, nil
 		}
 		err = e
-		if !errors.Is(e, syscall.EADDRINUSE) {
+		if !errno.Is(e, syscall.EADDRINUSE) {
 			break
 		}
 	}
@@ -96,7 +96,7 @@ func tryOpenEndpoints(addrs []netip.Addr, port int) (endpoints []endpoint, _ int
 
 // isOptional reports whether the bus works without this address. Systems without IPv6 have no ::1.
 func isOptional(ip netip.Addr, err error) bool {
-	return ip == netip.IPv6Loopback() && !errors.Is(err, syscall.EADDRINUSE)
+	return ip == netip.IPv6Loopback() && !errno.Is(err, syscall.EADDRINUSE)
 }
 
 // bindAddrs returns the addresses to listen on. An invalid address stands for all addresses.

@@ -62,7 +62,7 @@ func TestGarbageOnTheBus(t *testing.T) {
 // Connections that send nothing are limited, and closed after a while.
 func TestPendingConnectionsAreBounded(t *testing.T) {
 	t.Parallel()
-	a := startHastyNode(t, nil)
+	a := newNode(t, nil).start()
 	start := time.Now()
 	first, second := a.connect(), a.connect()
 	for range pendingHostMax - 2 {

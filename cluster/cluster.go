@@ -24,6 +24,8 @@ type Cluster struct {
 	lines *admission.Lines
 	bus   *bus
 
+	started time.Time
+
 	keyring *memberlist.Keyring         // keys of gossip; nil without a secret
 	creds   atomic.Pointer[credentials] // made of the secrets
 	refused atomic.Int64                // attempts to connect without the secret or the cluster's name
@@ -43,7 +45,7 @@ type Cluster struct {
 	twinHints    chan netip.AddrPort // see TwinHints
 
 	replies atomic.Int32 // replies to MEET being sent
-	notices atomic.Int32 // nodes to which tombstones are being sent
+	notices atomic.Int32 // nodes to which notices are being sent
 	removed atomic.Bool  // see Removed; changed under mu
 
 	// Locks are taken in this order: restartMu, saveMu, announceMu, memberlist's own lock, mu. Nothing blocks while mu is
@@ -68,6 +70,10 @@ type Cluster struct {
 	handshakes  map[string]*handshake // by their temporary ids
 	lastJoin    time.Time             // when the last node joined
 	joinCount   int                   // nodes that joined, each within joinSyncTime of the one before
+	absent      map[string]bool       // failed members of other nodes that this node has never known
+	refreshed   time.Time             // see refreshPause
+	overdueFor  int                   // see overdueChecks
+	invited     bool                  // this node is following an invitation
 }
 
 const inboxMax = 256 // messages that wait for maintain
@@ -79,7 +85,7 @@ func New(o Options) (*Cluster, error) {
 		o: o, log: o.Log, lines: admission.NewLines(o.Log), id: o.Identity.ID(), leaving: o.Identity.Leaving(), epoch: time.Now().UnixMilli(),
 		maintainNow: make(chan struct{}, 1), joinNow: make(chan struct{}, 1), saveNow: make(chan struct{}, 1), inbox: make(chan message, inboxMax),
 		peers: peerTable{}, handshakes: map[string]*handshake{}, encrypted: map[*encryptedLink]struct{}{},
-		savedAddress: o.Identity.bus(), twinHints: make(chan netip.AddrPort, 1),
+		savedAddress: o.Identity.bus(), twinHints: make(chan netip.AddrPort, 1), absent: map[string]bool{}, started: time.Now(),
 	}
 	c.ctx, c.cancel = context.WithCancel(context.Background())
 	endpoints, port, err := c.openSockets()
@@ -99,7 +105,7 @@ func New(o Options) (*Cluster, error) {
 			c.peers.addSaved(m, now)
 		}
 	}
-	c.restoreRemovals(o.Identity.removals)
+	c.restoreRoster(o.Identity.roster)
 	return c, nil
 }
 
@@ -184,8 +190,20 @@ func (c *Cluster) now() time.Time { return time.Now() }
 func (c *Cluster) BusPort() int { return c.bus.port }
 
 // Members returns all known nodes: this node first, then the others, ordered by id. Failed nodes and handshakes in
-// progress are included.
+// progress are included, but replaced nodes are not.
 func (c *Cluster) Members() []Member {
+	return slices.DeleteFunc(c.allMembers(), func(m Member) bool { return m.Replaced })
+}
+
+// Peers returns the other nodes that may hold jobs, ordered by id. Failed and replaced nodes are included.
+func (c *Cluster) Peers() []Member {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return c.peers.members()
+}
+
+// allMembers returns this node, and then all others in the order of their ids, including replaced ones.
+func (c *Cluster) allMembers() []Member {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	list := c.peers.members()
@@ -231,8 +249,10 @@ func (c *Cluster) beginEpoch(met bool) {
 	}
 	for _, p := range c.peers { // a peer may have taken the epoch from its own clock
 		c.epoch, p.forgotEpoch = max(c.epoch, p.forgotEpoch+1), 0
+		p.nextNotice = c.now().Add(noticePause) // the MEET may be about to undo more tombstones
 	}
 	c.metEpoch = c.epoch
+	c.countJoin() // gossip alone can lose the new epoch, and the old tombstones would spread
 	c.removed.Store(false)
 	signal(c.saveNow)
 }
@@ -253,6 +273,7 @@ func (c *Cluster) Retire() { c.setLeaving(true) }
 func (c *Cluster) setLeaving(on bool) {
 	c.mu.Lock()
 	c.leaving = on
+	c.countJoin() // gossip alone can lose the change
 	c.mu.Unlock()
 	c.announce()
 	c.wake()

@@ -16,10 +16,15 @@
 //   - join.go, target.go: the nodes that the configuration names
 //   - outdated.go: nodes of version 0.3 and older, which are refused
 //   - twin.go: another process with this node's id
-//   - forget.go, forget_saved.go: CLUSTER FORGET
+//   - roster.go, roster_saved.go: how all nodes learn which ones are gone
+//   - forget.go, removed.go: CLUSTER FORGET, and what the forgotten node does
+//   - replace.go, invite.go: a new node at the address of a member
 //   - reset.go: CLUSTER RESET
 //   - bus.go, bus_endpoints.go, stream.go, transport.go: sockets, and how memberlist uses them
 //   - own_address.go, peer_address.go: where this node and the others can be reached
 //   - credentials.go, secure.go: what is made of cluster-secret, and encrypted links
 //   - message_check.go, length_check.go, memberlist_log.go: protection from unknown hosts
+//
+// Packages verdict, quorum, election, skew and rendezvous make decisions about the members, without I/O. Packages admission, bind and
+// socket serve all ports of a node.
 package cluster

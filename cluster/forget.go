@@ -2,39 +2,31 @@ package cluster
 
 import (
 	"cmp"
-	"net/netip"
 	"slices"
 	"time"
 )
 
 // FORGET leaves a tombstone in the peer table, which hides the node until a MEET. The node's jobs are outdated from then
-// on, because nobody keeps acknowledgements for it. So tombstones are sent in two directions:
-//
-//   - to the forgotten node, which then stops working; see Removed
-//   - to the members, so that a node that has never known the forgotten one does not let it in
+// on, because nobody keeps acknowledgements for it. The roster carries the tombstone to all members, which adopt it, and
+// to the forgotten node, which stops working; see removed.go.
 
 const (
 	tombstonesMax = 1024 // beyond that, the oldest ones are dropped
-	noticesMax    = 8    // nodes to which tombstones are sent at the same time
 
-	// noticePause is the time between two notices to a node. It also comes before the first one to a running node that was
-	// forgotten. So nodes that forget each other, to split a cluster, work without a break.
-	noticePause = 2 * time.Second
+	dismissTime = 500 * time.Millisecond // for a running node to confirm that it has stopped working
+	dismissPoll = 5 * time.Millisecond
 )
 
-// forgottenNode is a tombstone: it says that a node was forgotten.
-type forgottenNode struct {
-	id    string
-	at    int64 // when, Unix milliseconds
-	epoch int64 // the node's epoch at that time, see meta
-}
-
-// Forget removes a node from the members until a MEET between that node and any member, and saves this. Neither gossip,
-// restarts nor Options.Join add it again. Forget returns ErrUnknown or ErrSelf.
+// Forget removes a node from the cluster until a MEET between that node and any member, and saves this. Neither gossip,
+// restarts nor Options.Join add it again. Forget waits up to dismissTime for a running node to stop working.
+//
+// It returns ErrUnknown or ErrSelf. It succeeds once at each node, even if another node's tombstone has arrived first.
 func (c *Cluster) Forget(id string) error {
 	c.mu.Lock()
 	p, self, meeting := c.peers[id], id == c.id, c.handshakes[id] != nil
 	member := p != nil && p.shown()
+	adopted := p != nil && p.forgotten() && p.author != c.id
+	absent := c.absent[id] && p == nil
 	delete(c.handshakes, id)
 	c.mu.Unlock()
 	switch {
@@ -42,23 +34,60 @@ func (c *Cluster) Forget(id string) error {
 		return ErrSelf
 	case meeting:
 		c.wake()
-	case member:
+	case member, adopted, absent:
+		c.dismiss(id)
 		c.Exclude(id)
+		if absent {
+			c.reportStranger(id)
+		}
 	default:
 		return ErrUnknown
 	}
 	return nil
 }
 
-// Exclude is Forget for another node that need not be a member. If nodes.conf cannot be written, that is tried again later.
+// dismiss sends a running member its tombstone, and waits until it says that it is removed. No other node has the
+// tombstone yet, so none takes over jobs that the member still delivers.
+func (c *Cluster) dismiss(id string) {
+	c.mu.Lock()
+	p := c.peers[id]
+	obeys := p != nil && p.living() && p.meta.since05 && p.forgotEpoch == 0
+	if !obeys || c.removed.Load() {
+		c.mu.Unlock()
+		return
+	}
+	to, tombstone := p.bus(), entry{state: stateForgotten, id: id, at: c.now().UnixMilli(), epoch: p.meta.epoch, author: c.id}
+	c.mu.Unlock()
+	unreachable, deadline := make(chan struct{}), time.After(dismissTime)
+	c.run(func() {
+		if c.sendEntries(to, msgRoster, []entry{tombstone}) != nil {
+			close(unreachable)
+		}
+	})
+	for stopped := false; !stopped; {
+		select {
+		case <-unreachable:
+			return
+		case <-deadline:
+			return
+		case <-time.After(dismissPoll):
+		}
+		c.mu.Lock()
+		stopped = p.meta.removed
+		c.mu.Unlock()
+	}
+}
+
+// Exclude bans another node from the cluster, whether it is a member or not. If nodes.conf cannot be written, that is tried again
+// later.
 func (c *Cluster) Exclude(id string) {
 	c.mu.Lock()
-	c.peers.hide(id, false, 0, c.now())
-	if p := c.peers[id]; p != nil && p.alive {
-		p.nextNotice = c.now().Add(noticePause)
+	c.addTombstone(id, c.id)
+	c.peers.hurryNotices()
+	if p := c.peers[id]; p != nil && p.alive && !p.meta.since05 {
+		p.nextNotice = c.now().Add(noticePause) // version 0.4 is slow to recover, and may be about to forget this node too
 	}
-	c.peers.trimTombstones()
-	c.peers.repeatNotices()
+	c.updateRemoved()
 	c.mu.Unlock()
 	c.wake()
 	if !c.trySave() {
@@ -66,34 +95,57 @@ func (c *Cluster) Exclude(id string) {
 	}
 }
 
-// Removed reports whether the cluster has forgotten this node. That lasts through restarts. A MEET or RESET ends it, and so
-// does forgetting the peers in turn.
-func (c *Cluster) Removed() bool { return c.removed.Load() }
+// addTombstone forgets a node now. The caller holds c.mu.
+func (c *Cluster) addTombstone(id, author string) {
+	e := entry{id: id, at: c.now().UnixMilli(), author: author}
+	if p := c.peers[id]; p != nil {
+		e.epoch = max(p.meta.epoch, p.hiddenEpoch)
+	}
+	e.epoch = cmp.Or(e.epoch, e.at)
+	c.peers.setTombstone(e)
+	c.peers.trimTombstones()
+	delete(c.absent, id)
+	c.rosterChanged()
+}
 
-// mostHaveForgotten reports whether the members that have forgotten this node outnumber the living ones that have not. So one
-// node that forgets all others does not stop them.
-func (t peerTable) mostHaveForgotten() bool {
-	balance := 0
-	for _, p := range t {
-		switch {
-		case !p.shown():
-		case p.forgotEpoch != 0:
-			balance++
-		case p.alive:
-			balance--
+// setTombstone stores a tombstone unchanged, so that the same MEET undoes it at all nodes.
+func (t peerTable) setTombstone(e entry) {
+	t.hide(e.id, false, e.epoch, time.UnixMilli(e.at))
+	if p := t[e.id]; p != nil {
+		p.hiddenEpoch, p.author = e.epoch, e.author
+	}
+}
+
+// adoptTombstone stores a member's tombstone, and reports whether it was news.
+func (t peerTable) adoptTombstone(e entry) bool {
+	if p := t[e.id]; p != nil {
+		undone := p.meta.metEpoch > e.epoch
+		gainsAuthor := p.forgotten() && p.author == "" && e.author != ""
+		known := p.hidden && p.hiddenEpoch >= e.epoch && !gainsAuthor
+		fromOtherSide := p.alive && t[e.author] != nil && t[e.author].forgotEpoch != 0 // see readmit
+		if undone || known || fromOtherSide {
+			return false
+		}
+		if p.forgotten() {
+			e.author, e.epoch = cmp.Or(p.author, e.author), max(p.hiddenEpoch, e.epoch)
 		}
 	}
-	return balance > 0
+	t.setTombstone(e)
+	return true
+}
+
+func (p *peer) tombstone(id string) entry {
+	return entry{state: stateForgotten, id: id, at: p.hiddenAt.UnixMilli(), epoch: p.hiddenEpoch, author: p.author}
 }
 
 // tombstones returns the forgotten nodes, the latest one first.
-func (t peerTable) tombstones() (list []forgottenNode) {
+func (t peerTable) tombstones() (list []entry) {
 	for id, p := range t {
 		if p.forgotten() {
-			list = append(list, forgottenNode{id, p.hiddenAt.UnixMilli(), p.hiddenEpoch})
+			list = append(list, p.tombstone(id))
 		}
 	}
-	slices.SortFunc(list, func(a, b forgottenNode) int { return cmp.Or(cmp.Compare(b.at, a.at), cmp.Compare(a.id, b.id)) })
+	slices.SortFunc(list, latestFirst)
 	return list
 }
 
@@ -104,85 +156,6 @@ func (t peerTable) trimTombstones() {
 	}
 }
 
-// repeatNotices is called when there is a new tombstone for the members.
-func (t peerTable) repeatNotices() {
-	for _, p := range t {
-		p.notified = false
-	}
-}
-
-// noticeFor returns the tombstones that a peer must get now. Members get none of living nodes, which say themselves whether
-// they are removed.
-func (t peerTable) noticeFor(id string) []forgottenNode {
-	p := t[id]
-	unaware := p.alive && !p.meta.removed
-	switch mustHear := unaware || p.calling; {
-	case p.forgotten() && mustHear:
-		return []forgottenNode{{id: id, epoch: p.hiddenEpoch}}
-	case p.shown() && p.alive && !p.notified:
-		p.notified = true
-		return slices.DeleteFunc(t.tombstones(), func(f forgottenNode) bool { return t[f.id].alive })
-	}
-	return nil
-}
-
-// maintainRemovals decides whether this node is removed, and sends the notices that are due. It looks at a few random peers,
-// so that the members of a large cluster do not all call a new node at once.
-func (c *Cluster) maintainRemovals() {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	c.removed.Store(c.peers.mostHaveForgotten())
-	now, left := c.now(), noticesMax-c.notices.Load()
-	for id, p := range c.peers {
-		if runs := p.alive || p.calling; !runs || now.Before(p.nextNotice) || !p.bus().IsValid() {
-			continue
-		}
-		if left--; left < 0 || c.closed {
-			return
-		}
-		if list, to := c.peers.noticeFor(id), p.bus(); len(list) > 0 {
-			p.calling, p.nextNotice = false, now.Add(noticePause)
-			c.notices.Add(1)
-			c.wg.Go(func() { c.sendNotice(p, to, list) })
-		}
-	}
-}
-
-func (c *Cluster) sendNotice(p *peer, to netip.AddrPort, list []forgottenNode) {
-	defer c.notices.Add(-1)
-	for part := range slices.Chunk(list, tombstonesPerMessage) {
-		m := c.message(msgForgotten, uint64(len(part)))
-		if m.tombstones = part; c.gossip.Load().send(to, m) != nil {
-			c.mu.Lock()
-			p.notified = false
-			c.mu.Unlock()
-			return
-		}
-	}
-}
-
-// handleForgotten handles the tombstones of another node. They never remove a member of this one.
-func (c *Cluster) handleForgotten(m message) {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	sender := c.peers[m.id]
-	if excluded := sender != nil && sender.forgotten(); excluded || c.isolated {
-		return
-	}
-	for _, f := range m.tombstones {
-		switch {
-		case f.id != c.id && c.peers.isStranger(f.id):
-			// It counts as forgotten when its epoch began. So old tombstones that go round do not displace new ones.
-			c.peers.hide(f.id, false, f.epoch, time.UnixMilli(f.epoch))
-			signal(c.saveNow)
-		case f.id == c.id && sender != nil && f.epoch >= c.metEpoch && f.epoch != sender.forgotEpoch:
-			sender.forgotEpoch = f.epoch
-			signal(c.saveNow)
-		}
-	}
-	c.peers.trimTombstones()
-}
-
 // isStranger reports whether a node is neither a member nor hidden.
 func (t peerTable) isStranger(id string) bool {
 	p := t[id]
@@ -190,17 +163,4 @@ func (t peerTable) isStranger(id string) bool {
 		return true
 	}
 	return p.onlyFromLink && !p.hidden
-}
-
-// keepRemovedOut is called when gossip has reported a stranger. If either node is removed, the other one counts as having
-// forgotten it. The caller holds c.mu.
-func (c *Cluster) keepRemovedOut(id string) {
-	switch p := c.peers[id]; {
-	case p.meta.removed:
-		c.peers.hide(id, false, 0, c.now())
-		c.peers.trimTombstones()
-		signal(c.saveNow)
-	case c.removed.Load():
-		p.forgotEpoch = c.epoch
-	}
 }

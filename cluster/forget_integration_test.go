@@ -4,6 +4,8 @@ package cluster
 
 import (
 	"fmt"
+	"math/rand/v2"
+	"slices"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -58,6 +60,65 @@ func TestForgottenNodeIsRemovedUntilMeet(t *testing.T) {
 	b.start()
 	eventually(t, "also at a node that missed the MEET", func() bool { return meshed([]*testNode{a, b, late, gone}) })
 	require.False(t, gone.Removed())
+}
+
+func noneRemoved(nodes []*testNode) bool { return !slices.ContainsFunc(nodes, (*testNode).Removed) }
+
+func TestOneForgetReachesAll(t *testing.T) {
+	t.Parallel()
+	nodes := startNodes(t, 5)
+	mesh(t, nodes)
+	for _, n := range nodes[1:] {
+		n.stop()
+	}
+	for _, n := range nodes[2:] {
+		require.NoError(t, nodes[0].Forget(n.id()))
+	}
+	for _, n := range nodes[1:] {
+		n.start()
+	}
+	for _, n := range nodes[2:] {
+		eventually(t, "removed, although most are", n.Removed)
+	}
+	eventually(t, "the member that was away knows it", func() bool { return meshed(nodes[:2]) && noneRemoved(nodes[:2]) })
+}
+
+func TestForgetAtANodeThatJoinedLater(t *testing.T) {
+	t.Parallel()
+	nodes := startHastyNodes(t, 2)
+	mesh(t, nodes)
+	a, id := nodes[0], nodes[1].id()
+	nodes[1].stop()
+	eventually(t, "failed", func() bool { m, _ := a.find(id); return m.Failed })
+	late := newHastyNode(t, nil)
+	late.startJoining(a)
+	eventually(t, "accepted", func() bool { return late.Forget(id) == nil })
+	eventually(t, "forgotten", func() bool { return meshed([]*testNode{a, late}) })
+}
+
+// The FORGETs that split a cluster may come in any order.
+func TestSplitAndMeet(t *testing.T) {
+	t.Parallel()
+	nodes := startNodes(t, 5)
+	mesh(t, nodes)
+	var pairs [][2]int
+	for i := range 6 {
+		pairs = append(pairs, [2]int{i % 2, 2 + i/2}, [2]int{2 + i/2, i % 2})
+	}
+	rand.Shuffle(len(pairs), func(i, j int) { pairs[i], pairs[j] = pairs[j], pairs[i] })
+	t.Log("order:", pairs)
+	for _, pair := range pairs {
+		require.NoError(t, nodes[pair[0]].Forget(nodes[pair[1]].id()))
+	}
+	split := func() bool { return meshed(nodes[:2]) && meshed(nodes[2:]) && noneRemoved(nodes) }
+	eventually(t, "two clusters", split)
+
+	nodes = append(nodes, newNode(t, nil))
+	nodes[5].startJoining(nodes[4])
+	eventually(t, "a new node joins one of them", func() bool { return split() && nodes[0].hasForgotten(nodes[5]) })
+
+	nodes[0].meet(nodes[2])
+	eventually(t, "one cluster", func() bool { return meshed(nodes) && noneRemoved(nodes) })
 }
 
 func TestForgetOutlivesTheNodesThatGotIt(t *testing.T) {

@@ -7,13 +7,17 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-func TestForgottenByMost(t *testing.T) {
+func TestWhoIsRemoved(t *testing.T) {
 	t.Parallel()
 	forgot, keeps, dead := &peer{forgotEpoch: 1}, &peer{alive: true}, &peer{}
-	require.True(t, peerTable{"a": forgot, "b": dead}.mostHaveForgotten())
-	require.True(t, peerTable{"a": forgot, "b": forgot, "c": keeps}.mostHaveForgotten())
-	require.False(t, peerTable{"a": forgot, "b": keeps}.mostHaveForgotten())
-	require.False(t, peerTable{"a": {forgotEpoch: 1, hidden: true}}.mostHaveForgotten(), "they have forgotten each other")
+	require.True(t, peerTable{"a": forgot, "b": dead}.removes("m"))
+	require.True(t, peerTable{"a": forgot, "b": forgot, "c": keeps}.removes("m"))
+	require.False(t, peerTable{"a": forgot, "b": keeps}.removes("m"))
+	require.False(t, peerTable{"a": {forgotEpoch: 1, hidden: true}}.removes("m"), "they have forgotten each other")
+	require.True(t, peerTable{"a": {forgotEpoch: 1, binding: true}, "b": keeps, "c": keeps}.removes("m"))
+	removed := &peer{forgotEpoch: 1, binding: true, meta: meta{removed: true}}
+	require.True(t, peerTable{"a": removed}.removes("m"))
+	require.False(t, peerTable{"z": removed}.removes("m"), "one node of a circle remains")
 }
 
 func TestTombstonesAreBounded(t *testing.T) {
@@ -27,9 +31,13 @@ func TestTombstonesAreBounded(t *testing.T) {
 	require.Len(t, list, tombstonesMax)
 	require.EqualValues(t, 1, list[tombstonesMax-1].at, "the oldest one is dropped")
 
-	m := message{kind: msgForgotten, nonce: tombstonesPerMessage, id: newID(), meta: meta{low: 1, high: 1}, tombstones: list[:tombstonesPerMessage]}
+	m := message{kind: msgRoster, nonce: entriesPerMessage, id: newID(), meta: meta{low: 1, high: 1}, entries: list[:entriesPerMessage]}
 	require.Less(t, len(m.encode()), userBytesMax-512, "the largest meta fits too")
+	m.entries[0].author, m.entries[1].state = newID(), stateReplaced
+	decoded, err := decodeMessage(m.encode())
+	require.NoError(t, err)
+	require.Equal(t, m, decoded)
 	m.nonce = 1 << 63
-	_, err := decodeMessage(m.encode())
+	_, err = decodeMessage(m.encode())
 	require.ErrorIs(t, err, errMeta)
 }

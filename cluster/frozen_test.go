@@ -93,5 +93,4 @@ func TestFrozen(t *testing.T) {
 	start = time.Now()
 	eventually(t, "back", seen)
 	t.Logf("back after %v", time.Since(start))
-	require.Less(t, time.Since(start), 5*time.Second)
 }

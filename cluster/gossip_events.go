@@ -86,7 +86,8 @@ func (g *gossip) NotifyAlive(n *memberlist.Node) error {
 	defer c.mu.Unlock()
 	switch {
 	case n.Name == g.id:
-		if c.hintAtTwin(m); m.epoch > c.epoch {
+		c.hintAtTwin(m)
+		if m.epoch > c.epoch {
 			c.warn("", "cluster: another node has this node's id; was nodes.conf copied? Stop the node whose INFO says health:clone, and empty its dir",
 				"node", g.id, "address", m.member(g.id).Address())
 		}
@@ -136,9 +137,7 @@ func (g *gossip) update(n *memberlist.Node) {
 	}
 	stranger := g.c.peers.isStranger(n.Name)
 	g.c.peers.setAlive(n.Name, m, g.c.now())
-	if stranger {
-		g.c.keepRemovedOut(n.Name)
-	}
+	g.c.keepRemovedOut(n.Name, stranger)
 	g.c.wake()
 }
 

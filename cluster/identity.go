@@ -32,15 +32,16 @@ const fileBytesMax = 4 << 20
 // nodes that it knew last. The file has one line for each node, in the format of CLUSTER NODES, and this node's line
 // comes first. A lock file keeps a second process out. Safe for concurrent use.
 type Identity struct {
-	path   string
-	lock   io.Closer
-	voters atomic.Pointer[string] // not under mu, which is held while the disk is written
+	path    string
+	lock    io.Closer
+	created bool                   // there was no file
+	voters  atomic.Pointer[string] // not under mu, which is held while the disk is written
 
-	mu       sync.Mutex
-	self     Member
-	peers    []Member
-	removals removals
-	stored   bool // the id is on disk
+	mu     sync.Mutex
+	self   Member
+	peers  []Member
+	roster savedRoster
+	stored bool // the id is on disk
 }
 
 // OpenIdentity reads the identity from the file at path. If there is no file, it creates a new identity. Close
@@ -70,7 +71,7 @@ func (i *Identity) Close() error { return i.lock.Close() }
 func (i *Identity) load() error {
 	file, err := os.Open(i.path)
 	if errors.Is(err, fs.ErrNotExist) {
-		i.self = Member{ID: newID(), Self: true}
+		i.self, i.created = Member{ID: newID(), Self: true}, true
 		return nil
 	}
 	if err != nil {
@@ -99,8 +100,8 @@ func (i *Identity) parse(text string) error {
 			i.voters.Store(&voters)
 		}
 		if line == "" || strings.HasPrefix(line, "vars") {
-			i.removals.parse(line)
-			parseZone(line, i.peers)
+			i.roster.parse(line)
+			parseName(line, i.peers)
 			continue
 		}
 		m, err := parseMember(line)
@@ -192,13 +193,13 @@ func (i *Identity) Peers() []Member {
 	return slices.Clone(i.peers)
 }
 
-// saveMembers writes the members and the forgotten nodes. The id and the leaving flag in self are ignored: Identity
+// saveMembers writes the members and the roster. The id and the leaving flag in self are ignored: Identity
 // keeps its own.
-func (i *Identity) saveMembers(self Member, peers []Member, hidden []forgottenNode) error {
+func (i *Identity) saveMembers(self Member, peers []Member, roster savedRoster) error {
 	i.mu.Lock()
 	defer i.mu.Unlock()
 	self.ID, self.Leaving = i.self.ID, i.self.Leaving
-	i.self, i.peers, i.removals.forgotten = self, slices.Clone(peers), hidden
+	i.self, i.peers, i.roster = self, slices.Clone(peers), roster
 	return i.write()
 }
 
@@ -219,8 +220,8 @@ func (i *Identity) text() string {
 	if voters := i.Voters(); voters != "" {
 		b.WriteString(votersPrefix + voters + "\n")
 	}
-	b.WriteString(formatZones(i.peers))
-	b.WriteString(i.removals.format())
+	b.WriteString(formatNames(i.peers))
+	b.WriteString(i.roster.format())
 	return b.String()
 }
 

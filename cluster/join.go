@@ -96,7 +96,7 @@ func (c *Cluster) isMemberAt(addr netip.AddrPort, known string) bool {
 		return true
 	}
 	p := c.peers[known]
-	return p != nil && p.alive && p.shown()
+	return p != nil && p.living()
 }
 
 // knowsNobody reports whether there are nodes to join, but no other node is known. Their names may have no address

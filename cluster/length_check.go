@@ -28,7 +28,8 @@ func (c *lengthCheck) check(b []byte) error {
 		}
 		if c.size > 0 {
 			c.length = c.length<<8 | uint32(b[0])
-			if c.size--; c.size == 0 {
+			c.size--
+			if c.size == 0 {
 				if c.length > dataBytesMax {
 					return fmt.Errorf("%w: %d bytes", errTooLong, c.length)
 				}

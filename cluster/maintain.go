@@ -31,7 +31,7 @@ func (c *Cluster) maintain() {
 		case <-t.C:
 		}
 		c.applyTimeout()
-		c.maintainRemovals()
+		c.sendNotices()
 		c.announce()
 		now := c.now()
 		if now.Sub(addressChecked) >= addressPause {
@@ -40,6 +40,7 @@ func (c *Cluster) maintain() {
 		}
 		if now.Sub(synced) >= joinSyncPause {
 			synced = now
+			c.checkReplacements()
 			c.syncDuringJoins()
 		}
 		c.retryLost()
@@ -93,6 +94,9 @@ func (c *Cluster) rejoin(id string) {
 	defer c.mu.Unlock()
 	if p := c.peers[id]; p != nil {
 		p.contacting = false
+		if !p.alive {
+			c.invite(p)
+		}
 	}
 }
 
@@ -111,7 +115,7 @@ func (c *Cluster) syncDuringJoins() {
 		return
 	}
 	for id, p := range c.peers { // in random order
-		if p.alive && !p.contacting && p.shown() {
+		if p.living() && !p.contacting {
 			p.contacting = true
 			c.wg.Go(func() { c.rejoin(id) })
 			return
@@ -119,7 +123,7 @@ func (c *Cluster) syncDuringJoins() {
 	}
 }
 
-// countJoin notes that a node has joined. The caller holds c.mu.
+// countJoin notes that a node has joined, or that this one has changed in a way that all must learn soon. The caller holds c.mu.
 func (c *Cluster) countJoin() {
 	now := c.now()
 	if now.Sub(c.lastJoin) > joinSyncTime {

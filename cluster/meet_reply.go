@@ -24,11 +24,16 @@ func (c *Cluster) handleMessage(m message) {
 		c.handleMeet(m)
 	case msgMeetReply:
 		c.handleMeetReply(m)
-	case msgForgotten:
-		c.handleForgotten(m)
+	case msgForgotten, msgRoster:
+		c.handleRoster(m)
+	case msgInvite:
+		c.handleInvite(m)
 	case msgMet:
 		c.mu.Lock()
 		c.beginEpoch(true)
+		if m.nonce == metAfterSplit {
+			c.endSplit(m.id)
+		}
 		c.mu.Unlock()
 	}
 }
@@ -53,7 +58,14 @@ func (c *Cluster) handleMeetReply(m message) {
 			known := p != nil && p.knownBefore(h.began)
 			if undoes := known || m.meta.forgotYou || m.meta.removed || c.removed.Load(); undoes && !h.unlisted {
 				c.beginEpoch(true)
-				c.wg.Go(func() { c.sendMet(m.id, h.until) })
+				var nonce uint64
+				if p != nil && p.forgotten() && m.meta.forgotYou {
+					nonce = metAfterSplit
+					c.endSplit(m.id)
+				}
+				c.wg.Go(func() { c.sendMet(m.id, nonce, h.until) })
+			} else {
+				c.greet(m.id, sender.bus())
 			}
 			c.peers.unhide(m.id, m.meta.epoch, !h.unlisted)
 		}
@@ -63,9 +75,20 @@ func (c *Cluster) handleMeetReply(m message) {
 	}
 }
 
+// endSplit is called after a MEET of two nodes that had forgotten each other. All members begin an epoch too, or the tombstones
+// of the other side would now remove them. The caller holds c.mu.
+func (c *Cluster) endSplit(met string) {
+	until := c.now().Add(max(meetTimeMin, c.o.NodeTimeout()))
+	for id, p := range c.peers {
+		if p.living() && id != met {
+			c.wg.Go(func() { c.sendMet(id, 0, until) })
+		}
+	}
+}
+
 // sendMet tells a node that it was met. It tries until it succeeds, or until the time of the MEET is over.
-func (c *Cluster) sendMet(id string, until time.Time) {
-	for c.gossip.Load().send(c.addressOf(id), c.message(msgMet, 0)) != nil && c.now().Before(until) && c.ctx.Err() == nil {
+func (c *Cluster) sendMet(id string, nonce uint64, until time.Time) {
+	for c.gossip.Load().send(c.addressOf(id), c.message(msgMet, nonce)) != nil && c.now().Before(until) && c.ctx.Err() == nil {
 		c.sleep(meetPause)
 	}
 }
@@ -109,6 +132,9 @@ func (c *Cluster) sendMeetReply(m message, to netip.AddrPort) {
 	reply := c.message(msgMeetReply, m.nonce)
 	c.mu.Lock()
 	reply.meta.forgotYou = c.peers[m.id] != nil && c.peers[m.id].forgotten()
+	if !reply.meta.forgotYou && !m.meta.removed {
+		c.greet(m.id, to)
+	}
 	c.mu.Unlock()
 	err := g.send(to, reply)
 	if err == nil && !c.isAlive(m.id) {

@@ -35,7 +35,8 @@ type Member struct {
 	Self      bool
 	Handshake bool // a MEET is in progress, and ID is temporary
 	NoAddr    bool // its address is not known
-	Failed    bool // gossip considers it dead, or it is Outdated
+	Failed    bool // gossip considers it dead, or it is Outdated or Replaced
+	Replaced  bool // a new node has taken its place; only Peers lists it
 	Outdated  bool // it ran version 0.3 or older when it was last heard of
 	Leaving   bool
 	Leader    bool // only for Format; this package never sets it

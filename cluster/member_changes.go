@@ -12,7 +12,7 @@ func (c *Cluster) reportChanges(seen map[string]Member) map[string]Member {
 	if c.unchanged(seen) {
 		return seen
 	}
-	list := c.Members()
+	list := c.allMembers()
 	now := make(map[string]Member, len(list))
 	for _, m := range list {
 		now[m.ID] = m
@@ -68,6 +68,8 @@ func (c *Cluster) unchanged(seen map[string]Member) bool {
 func (c *Cluster) logMember(old, m Member, known bool) {
 	switch {
 	case m.Handshake || m.Self:
+	case m.Replaced && !old.Replaced:
+		c.log.Info("cluster: node was replaced by a new one", "node", m.ID, "address", m.Address())
 	case m.Outdated && !old.Outdated:
 		c.lines.SayOutdated(admission.Known(m.ID), m.ID, m.Address())
 	case m.Failed && !old.Failed:

@@ -135,13 +135,19 @@ func TestNodesConfWithPeers(t *testing.T) {
 	require.NoError(t, err)
 	peers := []Member{{ID: newID(), Host: "1.2.3.4", Port: 1, BusPort: 10001, Failed: true}, {ID: newID(), Host: "::1", Port: 2, BusPort: 3, Zone: "b"}}
 	require.NoError(t, i.SetLeaving(true))
-	require.NoError(t, i.saveMembers(Member{ID: newID(), Self: true, Host: "1.2.3.5", Port: 7, BusPort: 8}, peers, []forgottenNode{{newID(), 17, 4}}))
+	peers[0].Hostname = "a.test"
+	roster := savedRoster{
+		forgotten: []entry{{id: newID(), at: 17, epoch: 4}, {id: newID(), at: 18, epoch: 5, author: newID()}},
+		replaced:  []entry{{id: peers[0].ID, at: 19, epoch: 6}}, forgottenBy: []removal{{peers[1].ID, 7, true}},
+	}
+	require.NoError(t, i.saveMembers(Member{ID: newID(), Self: true, Host: "1.2.3.5", Port: 7, BusPort: 8}, peers, roster))
 	require.Contains(t, i.text(), "vars forgotten ")
 	require.Equal(t, i.ID()+" 1.2.3.5:7@8 myself,leaving 0 0 connected", i.Line())
 	require.NoError(t, i.Close())
 	again, err := OpenIdentity(path)
 	require.NoError(t, err)
 	require.Equal(t, peers, again.Peers())
+	require.Equal(t, roster, again.roster)
 	require.Equal(t, i.Line(), again.Line())
 	require.NoError(t, again.Close())
 

@@ -31,6 +31,7 @@ var normalLines = []string{
 	"for unexpected node", "Failed push/pull merge", "ignoring alive message", "Failed to push local state",
 	"Failed to receive and remove", "failed to receive and remove", "Failed to send ack", "failed to receive: EOF", "connection reset",
 	"use of closed network connection", "broken pipe", "Failed to shutdown", "i/o timeout", "over TCP but UDP probes failed", "Failed to read remote state: EOF",
+	"forcibly closed", "connection was aborted", // a reset and a broken pipe on Windows
 }
 
 // adviceSameCluster ends each line about a node with the wrong secret or name.

@@ -12,31 +12,48 @@ const (
 	msgMeetReply = 2 // has the nonce of the MEET
 	msgReset     = 3 // the sender forgets all nodes; forget the sender
 	msgMet       = 4 // a MEET joined two nodes that knew each other: begin a new epoch
-	msgForgotten = 5 // the sender has forgotten these nodes
+	msgForgotten = 5 // the tombstones of msgRoster, from or for version 0.4
+	msgRoster    = 6 // see roster.go; version 0.4 ignores it
+	msgInvite    = 7 // see invite.go; the nonce is the client port of the missing member. Version 0.4 ignores it
 )
 
-// message is one such message: kind u8 | nonce u64 | id 20 bytes | meta. msgForgotten ends with its tombstones, each
-// id 20 bytes | epoch u64, and has their number in the place of the nonce.
+// metAfterSplit is the nonce of a msgMet that the receiver passes on to its members.
+const metAfterSplit = 1
+
+// message is one such message: kind u8 | nonce u64 | id 20 bytes | meta. Two kinds end with entries, and have their number in
+// the place of the nonce:
+//
+//	msgForgotten: id 20 bytes | epoch u64
+//	msgRoster:    id 20 bytes | epoch u64 | time u64 | state u8 | author 20 bytes, zeros if there is none
 type message struct {
 	kind  byte
 	nonce uint64
 	id    string
 	meta  meta
 
-	tombstones []forgottenNode
+	entries []entry
 }
 
 const (
-	messageHead          = 1 + 8 + IDLen/2
-	tombstoneBytes       = IDLen/2 + 8
-	tombstonesPerMessage = 120 // they fit into userBytesMax
+	idBytes           = IDLen / 2
+	messageHead       = 1 + 8 + idBytes
+	entriesPerMessage = 60 // they fit into userBytesMax
 )
+
+// entryBytes has the size of an entry in each kind of message that has some.
+var entryBytes = map[byte]int{msgForgotten: idBytes + 8, msgRoster: idBytes + 8 + 8 + 1 + idBytes}
 
 func (m message) encode() []byte {
 	b := binary.BigEndian.AppendUint64([]byte{m.kind}, m.nonce)
 	b = m.meta.append(append(b, rawID(m.id)...))
-	for _, f := range m.tombstones {
-		b = binary.BigEndian.AppendUint64(append(b, rawID(f.id)...), uint64(f.epoch))
+	for _, e := range m.entries {
+		b = binary.BigEndian.AppendUint64(append(b, rawID(e.id)...), uint64(e.epoch))
+		if m.kind == msgRoster {
+			var author [idBytes]byte
+			copy(author[:], rawID(e.author))
+			b = binary.BigEndian.AppendUint64(b, uint64(e.at))
+			b = append(append(b, e.state), author[:]...)
+		}
 	}
 	return b
 }
@@ -47,16 +64,31 @@ func decodeMessage(b []byte) (m message, err error) {
 	}
 	m.kind, m.nonce = b[0], binary.BigEndian.Uint64(b[1:])
 	m.id = hex.EncodeToString(b[9:messageHead])
-	if b = b[messageHead:]; m.kind == msgForgotten {
-		if m.nonce > uint64(len(b)/tombstoneBytes) {
+	b = b[messageHead:]
+	if size := entryBytes[m.kind]; size > 0 {
+		if m.nonce > uint64(len(b)/size) {
 			return m, errMeta
 		}
-		end := len(b) - int(m.nonce)*tombstoneBytes
-		for f := range slices.Chunk(b[end:], tombstoneBytes) {
-			m.tombstones = append(m.tombstones, forgottenNode{id: hex.EncodeToString(f[:IDLen/2]), epoch: int64(binary.BigEndian.Uint64(f[IDLen/2:]))})
+		end := len(b) - int(m.nonce)*size
+		for raw := range slices.Chunk(b[end:], size) {
+			m.entries = append(m.entries, decodeEntry(raw))
 		}
 		b = b[:end]
 	}
 	m.meta, err = decodeMeta(b)
 	return m, err
+}
+
+func decodeEntry(b []byte) entry {
+	e := entry{id: hex.EncodeToString(b[:idBytes]), epoch: int64(binary.BigEndian.Uint64(b[idBytes:]))}
+	rest := b[idBytes+8:]
+	if len(rest) == 0 {
+		e.at = e.epoch // so old tombstones that go round do not displace new ones
+		return e
+	}
+	e.at, e.state = int64(binary.BigEndian.Uint64(rest)), rest[8]
+	if author := [idBytes]byte(rest[9:]); author != [idBytes]byte{} {
+		e.author = hex.EncodeToString(author[:])
+	}
+	return e
 }

@@ -129,11 +129,13 @@ func decodeMeta(b []byte) (meta, error) {
 		m.outdated, m.tls = true, int(binary.BigEndian.Uint16(rest))
 	default:
 		zone := rest[3:]
-		if size = int(rest[2]); size > len(zone) || !validZone(string(zone[:size])) {
+		size = int(rest[2])
+		if size > len(zone) || !validZone(string(zone[:size])) {
 			return meta{}, errMeta
 		}
 		m.tls, m.zone = int(binary.BigEndian.Uint16(rest)), string(zone[:size])
-		if rest = zone[size:]; len(rest) >= 2 {
+		rest = zone[size:]
+		if len(rest) >= 2 {
 			m.sentinel = int(binary.BigEndian.Uint16(rest))
 			rest = rest[2:]
 		}

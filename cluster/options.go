@@ -48,9 +48,11 @@ type Options struct {
 	NodeTimeout func() time.Duration // cluster-node-timeout, at least 1 ms; called often
 	Log         *slog.Logger
 
-	// OnChange is called when Members has changed. One goroutine calls it, without locks. It must not block or call
+	// OnChange is called when Members or Peers has changed. One goroutine calls it, without locks. It must not block or call
 	// Close.
 	OnChange func()
+	// OnStrangerForgotten is called without locks when the cluster has forgotten a node that was no member here. It must not block.
+	OnStrangerForgotten func(id string)
 	// OnLink gets an inbound link. If links are encrypted, the connection is already decrypted. Its first byte is
 	// still unread. OnLink must not block.
 	OnLink func(net.Conn)

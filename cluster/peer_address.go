@@ -40,7 +40,8 @@ func (c *Cluster) UpdateAddress(id, host string, port, busPort int) {
 	if p == nil {
 		return
 	}
-	if p.calling = p.forgotten(); !p.calling && !p.shown() {
+	p.calling = p.forgotten() || p.replaced()
+	if !p.calling && !p.shown() {
 		return
 	}
 	before := p.member(id)
@@ -52,6 +53,9 @@ func (c *Cluster) UpdateAddress(id, host string, port, busPort int) {
 	}
 	if busPort >= 1 && busPort <= portMax {
 		p.meta.bus = busPort
+	}
+	if before.bus().IsValid() && before.bus() != p.bus() {
+		p.moved = true
 	}
 	if !p.alive {
 		p.tries, p.nextTry = 0, time.Time{} // the node is there, so retry now
@@ -67,12 +71,16 @@ func (c *Cluster) Dial(ctx context.Context, id string) (net.Conn, error) {
 	c.mu.Lock()
 	p := c.peers[id]
 	var to netip.AddrPort
-	if p != nil && p.shown() {
+	if p != nil && p.shown() && !p.replaced() {
 		to = p.bus()
 	}
 	c.mu.Unlock()
 	if !to.IsValid() {
 		return nil, ErrUnknown
 	}
-	return c.dialLink(ctx, to)
+	nc, err := c.dialLink(ctx, to)
+	if err == nil {
+		c.noteDial(p)
+	}
+	return nc, err
 }

@@ -37,12 +37,26 @@ type peer struct {
 	hidden      bool // because of FORGET, or because it was RESET
 	didReset    bool // hidden because it was RESET
 	hiddenAt    time.Time
-	hiddenEpoch int64 // the epoch that is hidden; a later one may be shown
+	hiddenEpoch int64  // the epoch that is hidden; a later one may be shown
+	author      string // of its tombstone, see entry
+	readmitted  bool   // its tombstone was dropped without a MEET
 
-	forgotEpoch int64     // the epoch of this node that the peer has forgotten; 0 = none
-	notified    bool      // it was sent the tombstones
-	calling     bool      // it is forgotten, and has opened a link since its last notice
-	nextNotice  time.Time // no tombstones are sent to it before
+	presumedRemoved bool // it is hidden because it was removed when gossip first reported it
+
+	forgotEpoch int64 // the epoch of this node that the peer has forgotten; 0 = none
+	binding     bool  // that alone removes this node
+
+	joinedAt      time.Time // when gossip first reported it; zero if it was known before
+	moved         bool      // it has had another address
+	replacedAt    int64     // Unix milliseconds; 0 = never
+	replacedEpoch int64     // the epoch that was replaced
+	dialledAt     time.Time // when its address last accepted a link
+	inviting      bool      // an invitation, or the pause after it, is in progress
+
+	notified   bool      // it was sent the roster
+	notifying  bool      // a notice is in progress
+	calling    bool      // it is forgotten or replaced, and has opened a link since its last notice
+	nextNotice time.Time // no notice is sent to it before
 
 	tries      int       // since it was lost
 	nextTry    time.Time // when to try again
@@ -53,16 +67,16 @@ type peer struct {
 
 // visibleState is the part of a peer that is visible in Members.
 type visibleState struct {
-	shown, failed, outdated bool
-	meta                    meta
-	knownIP                 netip.Addr
+	shown, failed, outdated, replaced bool
+	meta                              meta
+	knownIP                           netip.Addr
 }
 
 func (p *peer) visible() visibleState {
 	if !p.shown() {
 		return visibleState{}
 	}
-	return visibleState{true, p.failed, p.outdated(), p.meta, p.knownIP}
+	return visibleState{true, p.failed, p.outdated(), p.replaced(), p.meta, p.knownIP}
 }
 
 // shown reports whether the peer is shown as a member.
@@ -77,6 +91,9 @@ func (p *peer) shown() bool {
 	}
 	return !p.forgotten()
 }
+
+// living reports whether the peer is a member that runs. Gossip may still consider a replaced one alive.
+func (p *peer) living() bool { return p.alive && p.shown() && !p.replaced() }
 
 // forgotten reports whether the peer is hidden because of a FORGET that no MEET has undone.
 func (p *peer) forgotten() bool { return p.hidden && !p.didReset && p.meta.metEpoch <= p.hiddenEpoch }
@@ -109,7 +126,8 @@ func (p *peer) member(id string) Member {
 	if p.knownIP.IsValid() {
 		m.Host = p.knownIP.String()
 	}
-	m.NoAddr, m.Failed, m.Outdated = m.Host == "", p.failed, p.outdated()
+	m.Replaced = p.replaced()
+	m.NoAddr, m.Failed, m.Outdated = m.Host == "", p.failed || m.Replaced, p.outdated()
 	return m
 }
 
@@ -124,7 +142,7 @@ func (t peerTable) addSaved(m Member, now time.Time) {
 	if ip, err := netip.ParseAddr(m.Host); err == nil {
 		p.meta.ip = ip.Unmap()
 	}
-	p.admitted = true
+	p.meta.hostname, p.admitted = m.Hostname, true
 	t[m.ID] = p
 }
 
@@ -134,7 +152,7 @@ func (t peerTable) hasCapacity(id string) bool { return t[id] != nil || len(t) <
 // setAlive stores what gossip says about a living node.
 func (t peerTable) setAlive(id string, m meta, now time.Time) {
 	p := t[id]
-	wasMember := p != nil && p.shown()
+	wasMember, stranger := p != nil && p.shown(), t.isStranger(id)
 	if p == nil {
 		p = &peer{}
 		t[id] = p
@@ -148,7 +166,7 @@ func (t peerTable) setAlive(id string, m meta, now time.Time) {
 			p.linkVersion = linkUnanswered // it may have been upgraded, and only members are dialled
 		}
 	}
-	old := p.ip()
+	old, oldBus := p.ip(), p.bus()
 	p.meta, p.knownIP = m, netip.Addr{}
 	if !m.ip.IsValid() {
 		p.knownIP = old // the node was restarted and does not know its address yet
@@ -157,11 +175,19 @@ func (t peerTable) setAlive(id string, m meta, now time.Time) {
 	unsettled := wasMember && !m.outdated // see settleOutdated
 	p.refused = p.outdated() && !p.admitted && !unsettled
 	p.markAlive(now)
+	if stranger {
+		p.joinedAt = now
+	} else if oldBus.IsValid() && oldBus != p.bus() {
+		p.moved = true
+	}
+	if !wasMember && p.shown() {
+		p.nextNotice = now.Add(noticePause)
+	}
 }
 
 func (p *peer) markAlive(now time.Time) {
 	if !p.alive {
-		p.stateSince = now
+		p.stateSince, p.notified = now, false
 	}
 	p.alive, p.dead, p.failed, p.onlyFromLink, p.tries, p.nextTry = true, false, p.outdated(), false, 0, time.Time{}
 }
@@ -198,7 +224,10 @@ func (t peerTable) hide(id string, didReset bool, epoch int64, now time.Time) {
 		p = &peer{stateSince: now}
 		t[id] = p
 	}
-	p.hidden, p.didReset, p.hiddenAt, p.forgotEpoch = true, didReset, now, 0
+	p.hidden, p.didReset, p.hiddenAt, p.readmitted = true, didReset, now, false
+	if didReset {
+		p.forgotEpoch = 0
+	}
 	p.hiddenEpoch = cmp.Or(max(epoch, p.meta.epoch), now.UnixMilli())
 }
 
@@ -247,7 +276,7 @@ func (t peerTable) members() []Member {
 // findAt returns the living member whose bus is at an address, or "".
 func (t peerTable) findAt(addr netip.AddrPort) string {
 	for id, p := range t {
-		if p.alive && p.shown() && p.bus() == addr {
+		if p.living() && p.bus() == addr {
 			return id
 		}
 	}

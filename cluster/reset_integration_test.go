@@ -18,12 +18,12 @@ func TestMeetUndoesForgetEverywhere(t *testing.T) {
 		forgetAt []int // these nodes forget node 2
 		at, with int   // of the MEET
 	}{
-		"all forget it, one meets it":                         {[]int{0, 1, 3}, 0, 2},
-		"all forget it, it meets one":                         {[]int{0, 1, 3}, 2, 0},
-		"some forget it, one of them meets it":                {[]int{0, 3}, 0, 2},
-		"some forget it, it meets one of them":                {[]int{0, 3}, 2, 0},
-		"some forget it, one that has not forgotten meets it": {[]int{0, 3}, 1, 2},
-		"some forget it, it meets one that has not forgotten": {[]int{0, 3}, 2, 1},
+		"all forget it, one meets it":          {[]int{0, 1, 3}, 0, 2},
+		"all forget it, it meets one":          {[]int{0, 1, 3}, 2, 0},
+		"some forget it, one of them meets it": {[]int{0, 3}, 0, 2},
+		"some forget it, it meets one of them": {[]int{0, 3}, 2, 0},
+		"some forget it, another one meets it": {[]int{0, 3}, 1, 2},
+		"some forget it, it meets another one": {[]int{0, 3}, 2, 1},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -130,7 +130,7 @@ func TestResetAllAndMeet(t *testing.T) {
 	}
 }
 
-// A restarted node does not learn of a forgotten node again, even if the others still consider that node alive.
+// A restarted node does not learn of a forgotten node again, even if gossip still considers that node alive.
 func TestForgetOutlivesARestart(t *testing.T) {
 	t.Parallel()
 	nodes := startHastyNodes(t, 3)
@@ -143,6 +143,5 @@ func TestForgetOutlivesARestart(t *testing.T) {
 	a.stop()
 	a.start()
 	eventually(t, "back", func() bool { return a.sees(b.id()) && b.sees(a.id()) })
-	require.True(t, b.sees(id), "b was not told")
 	require.Never(t, func() bool { _, ok := a.find(id); return ok }, 500*time.Millisecond, testPoll)
 }

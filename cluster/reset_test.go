@@ -21,11 +21,9 @@ func TestForget(t *testing.T) {
 	require.ErrorIs(t, err, ErrUnknown)
 	a.UpdateAddress(id, "127.0.0.9", 1, 1)
 	eventually(t, "saved", func() bool { return len(a.ident.Peers()) == 1 })
-	require.NoError(t, c.SetLeaving(true)) // makes the others gossip about it
-	eventually(t, "gossip came", func() bool { m, _ := b.find(id); return m.Leaving })
-	_, ok := a.find(id)
-	require.False(t, ok)
-	require.Len(t, b.Members(), 3)
+	require.NoError(t, c.SetLeaving(true)) // gossip corrects the address, but undoes no FORGET
+	eventually(t, "all know it", func() bool { return c.Removed() && meshed(nodes[:2]) })
+	require.NoError(t, b.Forget(id), "although the tombstone came first")
 
 	a.meet(c)
 	eventually(t, "met again", func() bool { return meshed(nodes) })

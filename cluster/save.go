@@ -37,8 +37,7 @@ func (c *Cluster) Save() error {
 	c.saveMu.Lock()
 	defer c.saveMu.Unlock()
 	c.mu.Lock()
-	self, peers, removals := c.self(), c.peers.members(), c.currentRemovals()
+	self, peers, roster := c.self(), c.peers.members(), c.rosterToSave()
 	c.mu.Unlock()
-	c.o.Identity.setOwnRemoval(removals.forgottenBy, removals.metEpoch)
-	return c.o.Identity.saveMembers(self, peers, removals.forgotten)
+	return c.o.Identity.saveMembers(self, peers, roster)
 }

@@ -62,7 +62,7 @@ func TestImpostor(t *testing.T) {
 			}
 			go func() {
 				defer nc.Close()
-				_ = nc.SetDeadline(time.Now().Add(5 * time.Second))
+				_ = nc.SetDeadline(time.Now().Add(testWait))
 				first := make([]byte, 1)
 				if _, err := io.ReadFull(nc, first); err != nil || first[0] != byteTLS {
 					return // gossip
@@ -76,7 +76,7 @@ func TestImpostor(t *testing.T) {
 	select {
 	case text := <-heard:
 		require.Empty(t, text)
-	case <-time.After(10 * time.Second):
+	case <-time.After(testWait):
 		t.Fatal("the node did not dial")
 	}
 }

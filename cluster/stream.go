@@ -97,7 +97,8 @@ func (s *stream) Read(p []byte) (int, error) {
 		if err != nil {
 			return 0, err
 		}
-		if s.head = nil; dataStart >= 0 {
+		s.head = nil
+		if dataStart >= 0 {
 			s.data = &lengthCheck{skip: dataStart}
 		}
 	}

@@ -81,7 +81,8 @@ var errNoAddress = errors.New("its address is not known")
 func (t *transport) resolve(a memberlist.Address, network, op string) (netip.AddrPort, error) {
 	addr, err := netip.ParseAddrPort(a.Addr)
 	if a.Name != "" {
-		if addr = t.address(a.Name); !addr.IsValid() {
+		addr = t.address(a.Name)
+		if !addr.IsValid() {
 			err = errNoAddress
 		}
 	}

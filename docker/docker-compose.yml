@@ -24,6 +24,8 @@ services:
       - "11300"
       - --cluster-secret
       - "${DISQO_CLUSTER_SECRET:?set it in .env, as the first lines of docker/docker-compose.yml say}"
+    environment:
+      - DISQO_PROFILE # set it to production for a new cluster
     # Each container takes a free port of the range, on this machine only: there
     # is no password. Set one before you publish it to others.
     ports:

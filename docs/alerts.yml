@@ -27,20 +27,52 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} runs, but cannot work"
           description: "Its disk hangs, a firewall blocks it, or it is a clone. /readyz has the reason."
+      # The cause is no label of the alert, because a change of it would restart the minute.
+      # The second half is for nodes of version 0.4, which do not report the state.
       - alert: DisqoRefusesJobs
-        expr: disqo_aof_disk_full == 1 or disqo_aof_failed == 1 or (disqo_memory_max_bytes > 0 and disqo_memory_used_bytes > 0.75 * disqo_memory_max_bytes)
+        expr: |
+          max without (cause) (disqo_refuses_new_jobs) == 1 or disqo_aof_failed == 1
+          or
+          (disqo_aof_disk_full == 1 or disqo_memory_used_bytes > 0.75 * (disqo_memory_max_bytes > 0))
+          unless disqo_admission_limit_bytes
         for: 1m
         labels: {severity: critical}
         annotations:
-          summary: "{{ $labels.instance }} takes no new jobs: disk or memory is full"
-          description: "Consume or acknowledge jobs, make room, or raise maxmemory."
+          summary: >-
+            {{ $labels.instance }} refuses new jobs
+            {{- range printf "disqo_refuses_new_jobs{job=%q,instance=%q} == 1" $labels.job $labels.instance | query }}, cause: {{ .Labels.cause }}{{ end }}
+          description: "Memory or disk is full. The dashboard names the largest queues. Start workers, delete jobs, free disk space, or raise maxmemory."
+      - alert: DisqoMemoryNearlyFull
+        expr: |
+          disqo_admission_used_bytes / (disqo_admission_limit_bytes > 0) > 0.8
+          unless on (job, instance) disqo_refuses_new_jobs == 1
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} uses {{ $value | humanizePercentage }} of its memory for new jobs"
+          description: "At 100 %, new jobs are refused. Start workers for the largest queues, or raise maxmemory."
       - alert: DisqoPeerLost
         expr: disqo_peer_link_up == 0 or disqo_peer_suspect == 1
         for: 2m
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.instance }} has no link to {{ $labels.peer }}"
-          description: "If it does not come back, the others replace its copies. Once it is stopped for good, send CLUSTER FORGET to every other node."
+          description: "If it does not come back, the others replace its copies. Once it is stopped for good, replace it, or send CLUSTER FORGET to any node."
+      - alert: DisqoNotJoined
+        expr: disqo_cluster_unjoined == 1
+        for: 2m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }} has join, but has found no other node"
+          description: "Its jobs have no copies. Run disqo --configcheck, and check join, cluster-secret and the firewall."
+      # A rolling restart with a new configuration has 15 minutes.
+      - alert: DisqoConfigDiffers
+        expr: max by (job, directive) (disqo_config_differing_peers) > 0
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "The directive {{ $labels.directive }} differs between the nodes"
+          description: "Set the same value on all nodes. The dashboard and the log name those that differ."
       # Workers may be connected to any node, so deliveries of all nodes count. One that was
       # returned reached nobody; it weighs a quarter more, as increase() is an estimate.
       # The bindings of Celery are jobs that stay queued, and a slow RATE is no fault.

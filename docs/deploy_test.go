@@ -58,8 +58,9 @@ func TestKubernetes(t *testing.T) {
 	require.NotEmpty(t, cfg.RequirePass)
 	require.NotEmpty(t, cfg.ClusterSecret)
 	require.True(t, cfg.AppendOnly)
-	delay := at(t, pod, "containers", 0, "lifecycle", "preStop", "sleep", "seconds").(int)
-	require.Greater(t, at(t, pod, "terminationGracePeriodSeconds"), delay+cfg.ShutdownTimeout)
+	require.Equal(t, []any{"/disqo", "--stopwait", "/etc/disqo/disqo.conf"}, at(t, c, "lifecycle", "preStop", "exec", "command"))
+	const stopWait = 300
+	require.Greater(t, at(t, pod, "terminationGracePeriodSeconds"), stopWait+cfg.ShutdownDelay+2*cfg.ShutdownTimeout)
 
 	ports := named(t, c, "ports", "containerPort")
 	require.Equal(t, object{"clients": cfg.Port, "http": cfg.HTTPPort, "sentinel": cfg.SentinelPort, "bus": cfg.Port + 10000, "gossip": cfg.Port + 10000}, ports)

@@ -27,8 +27,8 @@ import (
 // scrapeEvery is Prometheus' interval in these tests.
 const scrapeEvery = 15 * time.Second
 
-// patience bounds waits for a broker.
-const patience = 30 * time.Second
+// testTimeout bounds waits for a broker.
+const testTimeout = 30 * time.Second
 
 // prometheus is what Prometheus would know of brokers that it scrapes: real answers of
 // them, told to promtool as if there were more time between them.
@@ -99,7 +99,7 @@ func (p *prometheus) pass(span time.Duration) {
 // await waits until some broker has a sample.
 func (p *prometheus) await(line string) {
 	p.t.Helper()
-	servertest.Until(p.t, line, patience, func() bool {
+	servertest.Until(p.t, line, testTimeout, func() bool {
 		return slices.ContainsFunc(p.nodes, func(n target) bool { return strings.Contains(n.scrape(p.t), line+"\n") })
 	})
 }
@@ -200,7 +200,7 @@ func TestFailureAlert(t *testing.T) {
 	await := func(queue string, done, failed int) {
 		want := fmt.Sprintf(" done %d failed %d ", done, failed)
 		for _, c := range []*servertest.Client{a, b} {
-			servertest.Until(t, queue+want, patience, func() bool {
+			servertest.Until(t, queue+want, testTimeout, func() bool {
 				return strings.Contains(fmt.Sprint(servertest.Decode(t, c.Do("QSTAT", queue, "CLUSTER"))), want)
 			})
 		}
@@ -223,6 +223,25 @@ func TestFailureAlert(t *testing.T) {
 	}
 	work(a, "mail", 10, take)
 	await("mail", 10, 5)
+	p.pass(time.Minute)
+	p.fires()
+	p.check()
+}
+
+// The alert about join lasts until the node has a peer.
+func TestNotJoinedAlert(t *testing.T) {
+	t.Parallel()
+	stranger := servertest.Start(t, "--cluster-name", "another")
+	srv := servertest.Start(t, "--http-port", "0", "--join", "127.0.0.1:7711@"+stranger.Dial(t).Info("cluster", "cluster_bus_port"))
+	c := srv.Dial(t)
+	require.Equal(t, "1", c.Info("cluster", "cluster_unjoined"))
+	p := watch(t, c)
+	p.pass(time.Minute)
+	p.fires()
+	p.pass(2 * time.Minute)
+	p.fires("DisqoNotJoined")
+	servertest.Join(t, srv, servertest.Start(t))
+	p.await("disqo_cluster_unjoined 0")
 	p.pass(time.Minute)
 	p.fires()
 	p.check()
@@ -267,7 +286,7 @@ func TestBacklogAlert(t *testing.T) {
 		srv, c, p := start(t, 1, "x")
 		require.Equal(t, "+out\r\n", c.Do("PAUSE", "mail", "out"))
 		srv.Dial(t).Send(string(servertest.Command("GETJOB", "FROM", "mail")))
-		servertest.Until(t, "it waits", patience, func() bool { return c.Info("clients", "blocked_clients") == "1" })
+		servertest.Until(t, "it waits", testTimeout, func() bool { return c.Info("clients", "blocked_clients") == "1" })
 		p.pass(17 * time.Minute)
 		p.fires(backlog)
 		p.check()
@@ -281,7 +300,7 @@ func TestBacklogAlert(t *testing.T) {
 			_, err := io.ReadFull(gone.Conn, make([]byte, 1000))
 			require.NoError(t, err)
 			require.NoError(t, gone.Conn.Close())
-			servertest.Until(t, "the job is back", patience, func() bool { return c.Info("stats", "total_jobs_returned") == strconv.Itoa(i+1) })
+			servertest.Until(t, "the job is back", testTimeout, func() bool { return c.Info("stats", "total_jobs_returned") == strconv.Itoa(i+1) })
 			p.pass(3 * time.Minute)
 		}
 		p.fires(backlog)
@@ -321,8 +340,18 @@ func TestAlerts(t *testing.T) {
 	c, other := nodes[0].Dial(t), nodes[1].Dial(t)
 	p := watch(t, c, other)
 	id := c.Job("mail", strings.Repeat("x", 850<<10), "REPLICATE", "1")
+	p.await(`disqo_refuses_new_jobs{cause="peers"} 1`)
 	p.pass(5 * time.Minute)
 	p.fires("DisqoRefusesJobs")
+	require.Equal(t, "+OK\r\n", c.Do("CONFIG", "SET", "maxmemory", "64mb"))
+	servertest.Until(t, "both accept jobs", testTimeout, func() bool {
+		return c.Info("memory", "refusal_cause") == "none" && other.Info("memory", "refusal_cause") == "none"
+	})
+	used, err := strconv.Atoi(c.Info("memory", "admission_used"))
+	require.NoError(t, err)
+	require.Equal(t, "+OK\r\n", c.Do("CONFIG", "SET", "maxmemory", strconv.Itoa(used*100/64))) // 85 % of the limit for new jobs
+	p.pass(7 * time.Minute)
+	p.fires("DisqoMemoryNearlyFull")
 	require.Equal(t, ":1\r\n", c.Do("ACKJOB", id))
 	p.pass(5 * time.Minute)
 	p.fires()
@@ -333,7 +362,7 @@ func TestAlerts(t *testing.T) {
 	p.fires()
 	id = other.Self().ID
 	nodes[1].Stop(t)
-	servertest.Until(t, "the link is down", patience, func() bool { return strings.Contains(p.nodes[0].scrape(t), `disqo_peer_link_up{peer="`+id+`"} 0`) })
+	servertest.Until(t, "the link is down", testTimeout, func() bool { return strings.Contains(p.nodes[0].scrape(t), `disqo_peer_link_up{peer="`+id+`"} 0`) })
 	p.pass(5 * time.Minute)
 	p.fires("DisqoDown", "DisqoPeerLost")
 	p.check()
@@ -440,7 +469,9 @@ func TestPanels(t *testing.T) {
 	work() // a command has series from its first call on
 	p.pass(10 * time.Minute)
 	work()
-	servertest.Until(t, "the link was measured", patience, func() bool {
+	require.Equal(t, "+OK\r\n", c.Do("CONFIG", "SET", "maxmemory", "1kb"))
+	require.Regexp(t, "^-OOM", c.Do("ADDJOB", "mail", "x", "0"))
+	servertest.Until(t, "the link was measured", testTimeout, func() bool {
 		return regexp.MustCompile(`(?m)^disqo_peer_round_trip_seconds\{.*\} [0.]*[1-9]`).MatchString(p.nodes[0].scrape(t))
 	})
 	p.pass(scrapeEvery)
@@ -453,7 +484,7 @@ func TestPanels(t *testing.T) {
 		}
 	}
 	require.NoError(t, json.Unmarshal(text, &dashboard))
-	require.Len(t, dashboard.Panels, 16)
+	require.Len(t, dashboard.Panels, 20)
 	variables := strings.NewReplacer("$instance", ".*", "$__rate_interval", (4 * scrapeEvery).String())
 	for _, panel := range dashboard.Panels {
 		for _, target := range panel.Targets {

@@ -1,5 +1,6 @@
 // Package replication connects the nodes and carries their messages about jobs. It also decides whether a job can
-// have as many copies as it asks for. DESIGN.md explains the messages; package store decides what they do to a job.
+// have as many copies as it asks for. DESIGN.md explains the links; package store decides what a message does to a job.
+// Package forward uses the links to carry clients' commands to the leader.
 //
 // Read the files in this order:
 //

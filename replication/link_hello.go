@@ -85,7 +85,8 @@ func parseHello(b []byte) (h Hello, err error) {
 		return h, errHello
 	}
 	h.Boot = binary.LittleEndian.Uint64(b)
-	if b = b[8:]; len(b) >= 1+len(h.To) {
+	b = b[8:]
+	if len(b) >= 1+len(h.To) {
 		h.Kinds, h.To = b[0], nodeset.ID(b[1:])
 	}
 	return h, nil

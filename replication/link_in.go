@@ -112,7 +112,8 @@ func (in *inboundLink) readHello() error {
 	if err != nil {
 		return err
 	}
-	if in.hello = h; h.asksForTwin() {
+	in.hello = h
+	if h.asksForTwin() {
 		return errAsksForTwin
 	}
 	self := in.links.hello(h.Session)
@@ -177,7 +178,8 @@ func (in *inboundLink) unregister() {
 		n.newest = in.previous // the next link has to wait for it, too
 	}
 	l.inboundCount--
-	if n.links--; n.links == 0 {
+	n.links--
+	if n.links == 0 {
 		delete(l.inbound, in.hello.ID)
 	}
 }
@@ -239,10 +241,12 @@ func (in *inboundLink) deliverFrames() (err error) {
 	var ok bool
 	count := int64(0)
 	for err == nil {
-		if f, ok, err = in.frames.next(); !ok {
+		f, ok, err = in.frames.next()
+		if !ok {
 			break
 		}
-		if count++; !in.opened {
+		count++
+		if !in.opened {
 			in.noteOpened()
 		}
 		if f.typ != in.runType || len(in.run) == MaxRun {
@@ -280,7 +284,8 @@ func (in *inboundLink) deliverRun() {
 }
 
 func (in *inboundLink) noteOpened() {
-	if in.opened = true; in.links.o.Opened != nil {
+	in.opened = true
+	if in.links.o.Opened != nil {
 		in.links.o.Opened(in.hello.ID, in.hello.Session)
 	}
 }

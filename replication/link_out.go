@@ -167,7 +167,8 @@ func (p *peer) drain(ctx context.Context) {
 	if k == nil || !k.out.drain(ctx) {
 		return
 	}
-	if k = p.link.Load(); k != nil && k.closeWrite() {
+	k = p.link.Load()
+	if k != nil && k.closeWrite() {
 		k.waitDone(ctx)
 	}
 }

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"syscall"
 
+	"github.com/disqo/disqo/aof/errno"
 	"github.com/disqo/disqo/cluster/admission"
 )
 
@@ -29,14 +30,14 @@ func isRefusal(err error) bool {
 	if errors.As(err, &reason) { // the texts are those of checkPeer, in all released versions
 		return strings.HasPrefix(string(reason), "it looks for node ") || reason == "this node met itself"
 	}
-	return errors.Is(err, syscall.ECONNREFUSED) || errors.As(err, &otherNodeError{})
+	return errno.Is(err, syscall.ECONNREFUSED) || errors.As(err, &otherNodeError{})
 }
 
 // isHangUp reports whether a peer that has had a link ended a dial without a word. A proxy does that if nothing listens behind it.
 func (p *peer) isHangUp(err error) bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	closed := errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF) || errors.Is(err, syscall.ECONNRESET) || errors.Is(err, syscall.EPIPE)
+	closed := errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF) || errno.Is(err, syscall.ECONNRESET, syscall.EPIPE)
 	return closed && p.lastReply != 0
 }
 

@@ -57,13 +57,13 @@ func TestRenew(t *testing.T) {
 		require.Eventually(t, func() bool {
 			s := nodes[0].State(nodes[1].id)
 			return s.Up && s.Session != before
-		}, 10*time.Second, time.Millisecond)
+		}, time.Minute, time.Millisecond)
 	}
 	done.Store(true)
 	posters.Wait()
 	require.Eventually(t, func() bool {
 		return next[1].Load() == sent[0].Load() && next[0].Load() == sent[1].Load()
-	}, 10*time.Second, time.Millisecond)
+	}, time.Minute, time.Millisecond)
 }
 
 // If the peer does not read the old connection in time, the link goes down. So others learn that frames were lost.
@@ -91,7 +91,7 @@ func TestRenewTakesTooLong(t *testing.T) {
 		require.True(t, from.Post(to, AppendFrame(nil, FirstType, func(dst []byte) []byte { return append(dst, make([]byte, 100)...) }), nil))
 	}
 	<-began
-	require.Eventually(t, func() bool { return from.State(to).Outbox == 0 }, 10*time.Second, time.Millisecond)
+	require.Eventually(t, func() bool { return from.State(to).Outbox == 0 }, time.Minute, time.Millisecond)
 	var down atomic.Bool
 	look := func() {
 		if !from.State(to).Up {
@@ -106,6 +106,6 @@ func TestRenewTakesTooLong(t *testing.T) {
 	require.Eventually(t, func() bool {
 		s := from.State(to)
 		return s.Up && s.Session != session
-	}, 10*time.Second, time.Millisecond)
+	}, time.Minute, time.Millisecond)
 	require.True(t, down.Load())
 }

@@ -15,8 +15,8 @@ import (
 )
 
 const (
-	testTimeout  = 15 * time.Second
-	testPatience = 5 * time.Second
+	testTimeout = 15 * time.Second
+	testWait    = 5 * time.Second
 )
 
 // trio is three linked nodes with a firewall that rejects connections.
@@ -69,7 +69,7 @@ func (m *trio) silence(from, to int) time.Duration {
 func (m *trio) requireWhole(t *testing.T) {
 	t.Helper()
 	for from, n := range m.all {
-		require.Equal(t, Neither, n.links.Blocked(testPatience))
+		require.Equal(t, Neither, n.links.Blocked(testWait))
 		for to := range m.all {
 			if to != from {
 				require.True(t, m.state(from, to).Up)
@@ -108,7 +108,7 @@ func TestOneWayPeersAreSilent(t *testing.T) {
 						require.Equal(t, name == "isolated", m.state(l[0], l[1]).Refused, "not while the peer's pings arrive")
 					}
 					for i, n := range m.all {
-						require.Equal(t, c.want[i], n.links.Blocked(testPatience), i)
+						require.Equal(t, c.want[i], n.links.Blocked(testWait), i)
 					}
 					time.Sleep(testTimeout)
 				}
@@ -126,15 +126,15 @@ func TestSlowReceiverIsNotBlocked(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		m := newTrio(t)
 		for _, n := range m.all[1:] {
-			n.receive = func(nodeset.ID, byte, []byte) { time.Sleep(2 * testPatience) }
+			n.receive = func(nodeset.ID, byte, []byte) { time.Sleep(2 * testWait) }
 			m.all[0].links.Post(n.id, textFrame(FirstType, "x"), nil)
 		}
-		time.Sleep(2*testPatience - time.Second)
+		time.Sleep(2*testWait - time.Second)
 		require.LessOrEqual(t, m.silence(1, 0), maxPingEvery)
 		for _, n := range m.all {
-			require.Equal(t, Neither, n.links.Blocked(testPatience))
+			require.Equal(t, Neither, n.links.Blocked(testWait))
 		}
-		time.Sleep(testPatience)
+		time.Sleep(testWait)
 		m.requireWhole(t)
 	})
 }
@@ -143,15 +143,15 @@ func TestSuspendedNodeIsSilentSinceItStopped(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		m := newTrio(t)
-		m.all[2].links.Suspend("its disk hangs", testPatience.Milliseconds())
+		m.all[2].links.Suspend("its disk hangs", testWait.Milliseconds())
 		for range 2 {
-			time.Sleep(testTimeout - testPatience + time.Millisecond)
+			time.Sleep(testTimeout - testWait + time.Millisecond)
 			for i := range 2 {
 				require.Greater(t, m.silence(i, 2), testTimeout)
 				require.False(t, m.state(i, 2).Up)
 				require.False(t, m.state(i, 2).Refused)
 				require.False(t, m.state(2, i).Up)
-				require.Equal(t, Neither, m.all[i].links.Blocked(testPatience))
+				require.Equal(t, Neither, m.all[i].links.Blocked(testWait))
 			}
 		}
 		require.Contains(t, rawDial(t, m.all[2], rawHello(1)).expect(t, typeClose), "its disk hangs")

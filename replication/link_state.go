@@ -61,7 +61,8 @@ func (l *Links) Post(to nodeset.ID, frames []byte, wait LogWait) bool {
 	return k != nil && k.out.post(frames, wait)
 }
 
-// PostBatched is Post for frames that no client waits for. On a busy link they may wait for batchTime, so that many share a write.
+// PostBatched queues frames that no client waits for, and reports whether the link has taken them. On a busy link they may wait
+// for batchTime, so that many share a write.
 func (l *Links) PostBatched(to nodeset.ID, frames []byte, wait LogWait) bool {
 	k := l.link(to)
 	return k != nil && k.out.postBatched(frames, wait)

@@ -155,7 +155,7 @@ func (l *Links) Accept(nc net.Conn) {
 
 // peer returns a peer, or nil if the node is not a peer.
 func (l *Links) peer(id nodeset.ID) *peer {
-	p, _ := l.peers.Load().Get(id)
+	p, _ := l.peers.Load().Get(&id)
 	return p
 }
 

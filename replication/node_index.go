@@ -68,7 +68,7 @@ func (x *NodeIndex) Members(ids []nodeset.ID) []uint16 {
 
 // Number implements nodeset.Index.
 func (x *NodeIndex) Number(id nodeset.ID) (uint16, bool) {
-	if n, ok := x.members.Load().Get(id); ok {
+	if n, ok := x.members.Load().Get(&id); ok {
 		return n, true
 	}
 	x.mu.Lock()

@@ -43,12 +43,12 @@ func NewNodeMap[V any](all map[nodeset.ID]V) *NodeMap[V] {
 }
 
 // Get returns the value of a node, and whether it has one.
-func (m *NodeMap[V]) Get(id nodeset.ID) (value V, ok bool) {
+func (m *NodeMap[V]) Get(id *nodeset.ID) (value V, ok bool) {
 	if m.few == nil {
-		value, ok = m.All[id]
+		value, ok = m.All[*id]
 		return value, ok
 	}
-	w := wordsOf(&id)
+	w := wordsOf(id)
 	for i := range m.few {
 		if e := &m.few[i]; e.id.first == w.first && e.id.second == w.second && e.id.last == w.last {
 			return e.value, true

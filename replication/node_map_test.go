@@ -14,13 +14,14 @@ func TestNodeMapFindsEachNode(t *testing.T) {
 	for _, size := range []int{0, 1, fewNodes, fewNodes + 1, len(nodeset.ID{})} {
 		ids, all := make([]nodeset.ID, len(nodeset.ID{})), map[nodeset.ID]int{}
 		for i := range ids {
-			if ids[i][len(ids)-1-i] = 1; i < size {
+			ids[i][len(ids)-1-i] = 1
+			if i < size {
 				all[ids[i]] = i + 1
 			}
 		}
 		m := NewNodeMap(all)
 		for i, id := range ids {
-			value, ok := m.Get(id)
+			value, ok := m.Get(&id)
 			require.Equal(t, i < size, ok)
 			require.Equal(t, all[id], value)
 		}

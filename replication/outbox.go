@@ -94,12 +94,14 @@ func (o *outbox) postPing(frame []byte) bool {
 
 // enqueue adds frames to a lane, and returns which. The caller holds mu.
 func (o *outbox) enqueue(frames []byte, w LogWait) (to int) {
-	if to = laneFree; w != nil {
+	to = laneFree
+	if w != nil {
 		to, o.wait = laneLogged, w
 	}
 	o.bytes += int64(len(frames))
 	o.lanes[to].add(frames, o.now)
-	if o.window.posted += int64(len(frames)); o.window.posted >= o.window.nextReceipt {
+	o.window.posted += int64(len(frames))
+	if o.window.posted >= o.window.nextReceipt {
 		o.askForReceipt()
 	}
 	return to
@@ -107,7 +109,8 @@ func (o *outbox) enqueue(frames []byte, w LogWait) (to int) {
 
 // release lets all frames of laneFree or laneLogged go on, and wakes the goroutine that handles them. The caller holds mu.
 func (o *outbox) release(lane int) {
-	if o.lanes[lane].released = !o.lanes[lane].empty(); !o.lanes[lane].released {
+	o.lanes[lane].released = !o.lanes[lane].empty()
+	if !o.lanes[lane].released {
 		return
 	}
 	if lane == laneFree {

@@ -13,14 +13,15 @@ type batching struct {
 	running bool        // a batch has left less than batchTime ago
 }
 
-// postBatched is post for frames that may wait for batchTime.
+// postBatched queues frames that no client waits for, and reports whether the link has taken them.
 func (o *outbox) postBatched(frames []byte, w LogWait) bool {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	if !o.admit(frames) {
 		return false
 	}
-	if o.enqueue(frames, w); !o.batching.running {
+	o.enqueue(frames, w)
+	if !o.batching.running {
 		o.releaseBatch()
 	}
 	return true
@@ -29,7 +30,8 @@ func (o *outbox) postBatched(frames []byte, w LogWait) bool {
 // releaseBatch lets the frames go that have waited, and begins the next batch if there were some. The caller holds mu.
 func (o *outbox) releaseBatch() {
 	b := &o.batching
-	if b.running = o.err == nil && !(o.lanes[laneFree].empty() && o.lanes[laneLogged].empty()); !b.running {
+	b.running = o.err == nil && !(o.lanes[laneFree].empty() && o.lanes[laneLogged].empty())
+	if !b.running {
 		return
 	}
 	o.release(laneLogged)

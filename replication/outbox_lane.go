@@ -74,7 +74,8 @@ func (l *lane) head() []byte {
 	for c.next != nil && c.n+c.next.n <= len(c.b) {
 		next := c.next
 		c.n += copy(c.b[c.n:], next.b[:next.n])
-		if c.next = next.next; c.next == nil {
+		c.next = next.next
+		if c.next == nil {
 			l.last = c
 		}
 		chunks.Put(next)
@@ -85,7 +86,8 @@ func (l *lane) head() []byte {
 // drop frees the first chunk, and returns its size in bytes.
 func (l *lane) drop() int {
 	c := l.first
-	if l.first = c.next; l.first == nil {
+	l.first = c.next
+	if l.first == nil {
 		l.last = nil
 	}
 	n := c.n

@@ -47,7 +47,8 @@ func (o *outbox) fail(err error) {
 	o.failLocked(err)
 }
 
-// failLocked does the work of fail. The caller holds mu, and may hold a shard's lock.
+// failLocked records the first error, and wakes everybody who waits for the outbox. The caller holds mu, and may hold a shard's
+// lock.
 func (o *outbox) failLocked(err error) {
 	if o.err != nil {
 		return

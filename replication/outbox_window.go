@@ -40,7 +40,8 @@ func (o *outbox) room() int64 {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	w, now := &o.window, o.now()
-	if w.usedAt = now; w.nextReceipt == noReceipts { // what has left the outbox counts as read
+	w.usedAt = now
+	if w.nextReceipt == noReceipts { // what has left the outbox counts as read
 		w.read = max(w.read, w.posted-o.bytes)
 		o.askForReceipt()
 	}

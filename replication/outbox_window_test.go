@@ -9,7 +9,7 @@ import (
 
 // slowReader sends bulk as the window allows, to a peer that reads so many bytes in each millisecond. It returns how many bytes
 // were read, and the most that were unread. The network takes any amount at once.
-func slowReader(t *testing.T, perMs, ms int) (read, mostUnread int) {
+func slowReader(t *testing.T, perMs, ms int) (read, maxUnread int) {
 	now := int64(1)
 	o := newOutbox(defaultOutboxBytes, func() int64 { return now })
 	bulk := AppendFrame(nil, FirstType, func(dst []byte) []byte { return append(dst, make([]byte, 10_000)...) })
@@ -23,7 +23,7 @@ func slowReader(t *testing.T, perMs, ms int) (read, mostUnread int) {
 				network = append(network, out.head()...)
 			}
 		}
-		mostUnread = max(mostUnread, len(network))
+		maxUnread = max(maxUnread, len(network))
 		for credit += 10 * perMs; len(network) > 0 && credit > 0; {
 			size := len(bulk)
 			if network[FrameOverhead-1] == typePing {
@@ -33,7 +33,7 @@ func slowReader(t *testing.T, perMs, ms int) (read, mostUnread int) {
 			network, credit, read = network[size:], credit-size, read+size
 		}
 	}
-	return read, mostUnread
+	return read, maxUnread
 }
 
 // Bulk uses the whole bandwidth of a link, but delays other frames by less than a second.

@@ -42,14 +42,16 @@ var commandExamples = map[string]string{
 	"lmove": "LMOVE mail mail LEFT RIGHT", "blmove": "BLMOVE mail mail LEFT RIGHT 0.01", "rpoplpush": "RPOPLPUSH mail mail",
 	"brpoplpush": "BRPOPLPUSH mail mail 0.01", "llen": "LLEN mail", "lrange": "LRANGE mail 0 1", "lindex": "LINDEX mail 0", "lpos": "LPOS mail x",
 	"lrem": "LREM mail 1 x", "ltrim": "LTRIM mail 0 9", "del": "DEL mail", "unlink": "UNLINK mail", "exists": "EXISTS mail", "type": "TYPE mail",
-	"linsert": "LINSERT mail BEFORE x y", "lset": "LSET mail 0 x", "rename": "RENAME mail mail", "renamenx": "RENAMENX mail mail",
+	"qfilledby": "QFILLEDBY mail LPUSH", "linsert": "LINSERT mail BEFORE x y", "lset": "LSET mail 0 x", "rename": "RENAME mail mail", "renamenx": "RENAMENX mail mail",
 	"expire": "EXPIRE mail 999", "pexpire": "PEXPIRE mail 999999", "expireat": "EXPIREAT none 1", "pexpireat": "PEXPIREAT none 1",
 	"persist": "PERSIST mail", "ttl": "TTL mail", "pttl": "PTTL mail", "expiretime": "EXPIRETIME mail", "pexpiretime": "PEXPIRETIME mail",
 	"flushdb": "FLUSHDB", "flushall": "FLUSHALL", "watch": "WATCH other", "client|unblock": "CLIENT UNBLOCK 999999",
 	"keys": "KEYS *", "scan": "SCAN 0", "dbsize": "DBSIZE",
 	"waitjob": "WAITJOB JOB 1", "schedule": "SCHEDULE s @daily mail x 0", "unschedule": "UNSCHEDULE s", "schedules": "SCHEDULES",
-	"runschedule": "RUNSCHEDULE s", "workers": "WORKERS",
+	"runschedule": "RUNSCHEDULE s", "workers": "WORKERS", "memory": "MEMORY USAGE mail",
 	"qset": "QSET other TTL 9", "qunset": "QUNSET other", "qget": "QGET mail", "qgroups": "QGROUPS mail", "qtimes": "QTIMES mail",
+	"import":  "IMPORT RECORDS x",
+	"export":  "EXPORT LIMITS",
 	"monitor": "MONITOR", "slowlog": "SLOWLOG LEN", "shutdown": "SHUTDOWN NOW NOW",
 }
 

@@ -176,7 +176,7 @@ func TestConfigSetMaxMemory(t *testing.T) {
 	c := servertest.Start(t).Dial(t)
 	id := c.Job("q", "x")
 	require.Equal(t, ok, c.Do("CONFIG", "SET", "maxmemory", "1"))
-	for _, words := range [][]string{{"ADDJOB", "q", "x", "0"}, {"KICKJOB", id}} {
+	for _, words := range [][]string{{"ADDJOB", "q", "x", "0"}, {"LPUSH", "list", "x"}} {
 		require.Equal(t, "-OOM command not allowed when used memory > 'maxmemory'.\r\n", c.Do(words...))
 	}
 	require.Equal(t, "2", c.Info("memory", "memory_level"))
@@ -284,7 +284,7 @@ func TestRenameCommand(t *testing.T) {
 	id := c.Job("q", "x")
 	require.Equal(t, ":1\r\n", c.Do("QPEEK", "q"), "two commands may exchange their names")
 	require.Equal(t, "*1\r\n"+bulks("q", id, "x"), c.Do("QLEN", "q", "1"))
-	require.Equal(t, ":131\r\n", c.Do("COMMAND", "COUNT"), "COMMAND does not list removed commands")
+	require.Equal(t, ":135\r\n", c.Do("COMMAND", "COUNT"), "COMMAND does not list removed commands")
 	require.NotContains(t, c.Do("COMMAND", "LIST"), bulk("shutdown"))
 	require.Equal(t, ok, c.Do("D3Bug", "FLUSHALL"))
 	require.Nil(t, decode(t, c.Do("SHOW", id)))

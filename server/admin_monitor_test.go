@@ -158,7 +158,8 @@ func TestLatency(t *testing.T) {
 	eventually(t, "a scan of everything takes a millisecond", func() bool {
 		require.Regexp(t, `^\*2\r\n`, c.Do("JSCAN", "BUSYLOOP", "REPLY", "ALL"))
 		for _, e := range decode(t, c.Do("LATENCY", "LATEST")).([]any) {
-			if latest = e.([]any); latest[0] == "command" {
+			latest = e.([]any)
+			if latest[0] == "command" {
 				return true
 			}
 		}

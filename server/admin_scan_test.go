@@ -24,7 +24,8 @@ func scan(t *testing.T, c *servertest.Client, between func(), command string, op
 		for _, item := range reply[1].([]any) {
 			seen[item.(string)]++
 		}
-		if cursor = reply[0].(string); cursor == "0" {
+		cursor = reply[0].(string)
+		if cursor == "0" {
 			return seen, replies
 		}
 		if between != nil {

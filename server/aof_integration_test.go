@@ -71,7 +71,7 @@ func TestLogFailureEndsServer(t *testing.T) {
 			var failure *LogFailure
 			require.ErrorAs(t, <-done, &failure)
 			require.ErrorIs(t, failure, syscall.EIO)
-			require.Less(t, time.Since(began), 5*time.Second)
+			require.Less(t, time.Since(began), 10*time.Second, "it must not wait for shutdown-timeout")
 			require.NoError(t, waiting.SetReadDeadline(time.Now().Add(30*time.Second)))
 			_, err = waiting.Read(make([]byte, 1))
 			require.Error(t, err, "a waiting client must get no reply")

@@ -20,6 +20,7 @@ import (
 	"github.com/disqo/disqo/server/broker"
 	"github.com/disqo/disqo/server/command/info"
 	"github.com/disqo/disqo/server/config"
+	"github.com/disqo/disqo/server/session"
 )
 
 // startWithLog starts a server that writes its log to fs. done gets the result of Run.
@@ -144,5 +145,8 @@ func TestAtMostOnceDeliveryIsLoggedFirst(t *testing.T) {
 
 // infoText returns a section of INFO.
 func (s *Server) infoText(section string) string {
-	return info.Text(&s.newCaller("", broker.Login{}).s, section)
+	var client session.Session
+	client.Init(s.Broker, s.commands, new(broker.Client), func() {})
+	client.Access.SetLogin(broker.Login{})
+	return info.Text(&client, section)
 }

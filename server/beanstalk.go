@@ -10,7 +10,8 @@ import (
 
 // listenBeanstalk opens the sockets of beanstalk-port. A node without that port still runs the commands that others forward.
 func (s *Server) listenBeanstalk(cfg *config.Config) (err error) {
-	if s.beanstalk = beanstalk.New(s.commands); cfg.BeanstalkPort != 0 {
+	s.beanstalk = beanstalk.New(s.commands)
+	if cfg.BeanstalkPort != 0 {
 		s.beanstalkListeners, _, err = listenTCP(cfg.Bind, cfg.BeanstalkPort, "beanstalk-port")
 	}
 	return err

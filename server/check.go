@@ -14,7 +14,7 @@ import (
 	"github.com/disqo/disqo/server/broker"
 	"github.com/disqo/disqo/server/command"
 	"github.com/disqo/disqo/server/config"
-	"github.com/disqo/disqo/server/cron"
+	"github.com/disqo/disqo/server/node/cron"
 )
 
 var errNoListener = errors.New("no client could reach this broker: set port (0 is none), tls-port with its certificate, unixsocket or http-port")
@@ -47,8 +47,8 @@ func Check(cfg *config.Config) error {
 	return err
 }
 
-// CheckStart is Check, and also finds what would stop this user from starting the broker on this machine. The broker may be
-// running already, so CheckStart neither takes its ports nor touches its files.
+// CheckStart validates a configuration, and finds what would stop this user from starting the broker on this machine. The broker
+// may be running already, so CheckStart neither takes its ports nor touches its files.
 func CheckStart(cfg *config.Config) error {
 	hosts, err := bind.Hosts(cfg.Bind)
 	for _, host := range hosts {

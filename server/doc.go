@@ -9,6 +9,7 @@
 //	broker    share data between clients: the configuration, the append-only file, the statistics
 //	node      manage the jobs of this node, with timers, a log, and links to other nodes
 //
-// These packages help them: resp decodes commands and encodes replies. httpapi translates HTTP requests into commands.
-// config has the directives, acl the rights, and certs the certificates. The packages below tests are only for testing.
+// These packages help them: resp decodes commands and encodes replies. httpapi and beanstalk translate their protocols into
+// commands. config has the directives, and acl the rights. Small shared helpers are below internal, and the simulator and end-to-end
+// tests are below tests.
 package server

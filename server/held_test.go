@@ -18,7 +18,7 @@ func TestHeldJobsReturn(t *testing.T) {
 		worker := s.Dial(t)
 		if waits {
 			worker.Send("GETJOB HELD FROM q\r\n")
-			servertest.Until(t, "the worker waits", servertest.Patience, func() bool { return other.Info("clients", "blocked_clients") == "1" })
+			servertest.Until(t, "the worker waits", servertest.Timeout, func() bool { return other.Info("clients", "blocked_clients") == "1" })
 		}
 		id := other.Job("q", "work", "MAXTRIES", "1")
 		if waits {

@@ -4,6 +4,6 @@ import "time"
 
 // waitFor is the longest time that a test waits for a condition. It checks the condition every pollEvery.
 const (
-	waitFor   = 20 * time.Second
+	waitFor   = 30 * time.Second
 	pollEvery = time.Millisecond
 )

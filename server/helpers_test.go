@@ -17,7 +17,7 @@ import (
 type configSnapshot = config.Config
 
 // waitLimit is the longest time that a test waits for a condition.
-const waitLimit = 20 * time.Second
+const waitLimit = 30 * time.Second
 
 func eventually(t testing.TB, what string, cond func() bool) {
 	t.Helper()

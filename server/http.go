@@ -10,6 +10,7 @@ import (
 	"github.com/disqo/disqo/server/config"
 	"github.com/disqo/disqo/server/conn"
 	"github.com/disqo/disqo/server/httpapi"
+	"github.com/disqo/disqo/server/httpapi/backend"
 )
 
 // Limits for HTTP clients, so that none can use a connection forever.
@@ -34,16 +35,19 @@ func (s *Server) listenHTTP(cfg *config.Config) error {
 	for i, l := range s.httpListeners {
 		s.httpListeners[i] = httpListener{l, s}
 	}
-	if s.broadcasts, err = readBroadcasts(cfg.Path(cfg.ClusterConfigFile) + ".restmq"); err != nil {
+	b, err := backend.New(backend.Options{
+		Broker: s.Broker, Commands: s.commands, Unready: s.unready, BeginRequest: s.beginRequest, EndRequest: s.conns.Done,
+	}, cfg.Path(cfg.ClusterConfigFile)+".restmq")
+	if err != nil {
 		return err
 	}
-	s.httpAPI = httpapi.New(httpBroker{s}, s.Hourly)
+	s.httpAPI = httpapi.New(b, s.Hourly)
 	s.http = &http.Server{
 		Handler: s.httpAPI, ReadHeaderTimeout: httpHeaderTime, ReadTimeout: httpReadTime, WriteTimeout: httpWriteTime,
 		IdleTimeout: httpIdleTime, MaxHeaderBytes: httpHeaderBytes, ErrorLog: slog.NewLogLogger(s.Log.Handler(), slog.LevelDebug),
 	}
-	s.httpConns = newHTTPConns(fileLimit())
-	s.httpConns.attach(s.http)
+	s.httpConns = backend.NewConns(fileLimit(), reservedFiles)
+	s.httpConns.Attach(s.http)
 	s.commands.Timed = true
 	return nil
 }
@@ -84,7 +88,7 @@ func (s *Server) closeHTTP() {
 		_ = s.http.Shutdown(ctx)
 		cancel()
 		_ = s.http.Close()
-		s.httpConns.closeHijacked()
+		s.httpConns.CloseHijacked()
 	}
 	for _, l := range s.httpListeners {
 		_ = l.Close()

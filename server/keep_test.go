@@ -130,7 +130,8 @@ func TestFinishedJobsAreDroppedFirst(t *testing.T) {
 	kept, oldestKept := 0, int64(0)
 	for i, id := range ids {
 		if c.Do("WAITJOB", id, "0") == bulk("done") {
-			if kept++; kept == 1 {
+			kept++
+			if kept == 1 {
 				oldestKept = ends[i]
 			}
 		} else if kept > 0 {

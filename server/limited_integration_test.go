@@ -45,6 +45,7 @@ func newLimited(t *testing.T) *limited {
 	require.Equal(t, ok, root.Do("SCHEDULE", "invoices", "@yearly", "billing", "secret-body", "0"))
 	require.Equal(t, ok, root.Do("QSET", "billing", "MAXJOBS", "100"))
 	eventually(t, "both nodes have the schedule", func() bool { return strings.Contains(l.root[1].Do("SCHEDULES"), "invoices") })
+	eventually(t, "the cluster has settled", func() bool { return root.Do("CLUSTER", "CANSTOP") == ok })
 	for _, n := range l.nodes {
 		watcher := n.Dial(t)
 		require.Equal(t, ok, watcher.Do("CLIENT", "SETNAME", "billing-watcher"))
@@ -119,7 +120,9 @@ var attempts = map[string][]string{
 	"loadjob": {"LOADJOB x -> -ERR LOADJOB"},
 	"qlen":    {"QLEN billing", "QLEN billing CLUSTER"}, "qstat": {"QSTAT billing", "QSTAT billing FULL", "QSTAT billing CLUSTER"},
 	"qpeek": {"QPEEK billing 1"}, "pause": {"PAUSE billing all bcast"}, "kick": {"KICK billing"}, "qpurge": {"QPURGE billing BCAST"},
-	"qscan": {"QSCAN BUSYLOOP -> *2", "QSCAN URGENT CLUSTER -> *2"}, "jscan": {"JSCAN BUSYLOOP REPLY all -> *2", "JSCAN BUSYLOOP QUEUE billing -> *2\r\n$1\r\n0\r\n*0"},
+	"import": {`IMPORT RECORDS {"type":"pause","queue":"billing","pause":"all"}` + " -> *2\r\n$1\r\nr\r\n"},
+	"export": {"EXPORT JOBS 0 -> *3", "EXPORT JOBS 0 MATCH billing -> *3\r\n$1\r\n0\r\n:0", "EXPORT OTHER 0 -> *3", "EXPORT LIMITS -> *1"},
+	"qscan":  {"QSCAN BUSYLOOP -> *2", "QSCAN URGENT CLUSTER -> *2"}, "jscan": {"JSCAN BUSYLOOP REPLY all -> *2", "JSCAN BUSYLOOP QUEUE billing -> *2\r\n$1\r\n0\r\n*0"},
 	"schedule":   {"SCHEDULE new @daily billing x 0", "SCHEDULE invoices @daily mail x 0"},
 	"unschedule": {"UNSCHEDULE invoices"}, "schedules": {"SCHEDULES -> *0"},
 	"runschedule": {"RUNSCHEDULE invoices"}, "workers": {"WORKERS -> *0", "WORKERS CLUSTER -> *0"},
@@ -140,10 +143,11 @@ var attempts = map[string][]string{
 	"lmove":     {"LMOVE billing mail LEFT LEFT", "LMOVE mail billing LEFT LEFT"},
 	"blmove":    {"BLMOVE billing mail LEFT LEFT 1", "BLMOVE mail billing LEFT LEFT 1"},
 	"rpoplpush": {"RPOPLPUSH billing mail", "RPOPLPUSH mail billing"}, "brpoplpush": {"BRPOPLPUSH billing mail 1", "BRPOPLPUSH mail billing 1"},
-	"llen": {"LLEN billing"}, "lrange": {"LRANGE billing 0 -1"}, "lindex": {"LINDEX billing 0"}, "lpos": {"LPOS billing x"},
+	"memory": {"MEMORY HELP -> *2", "MEMORY USAGE billing", "MEMORY USAGE billing SAMPLES 0"},
+	"llen":   {"LLEN billing"}, "lrange": {"LRANGE billing 0 -1"}, "lindex": {"LINDEX billing 0"}, "lpos": {"LPOS billing x"},
 	"lrem": {"LREM billing 0 x"}, "ltrim": {"LTRIM billing 1 0"}, "del": {"DEL mail billing"}, "unlink": {"UNLINK mail billing"},
 	"exists": {"EXISTS mail billing"}, "type": {"TYPE billing"}, "keys": {"KEYS b* -> *0"}, "scan": {"SCAN 0 COUNT 10000 -> *2"},
-	"dbsize": {"DBSIZE -> :0"}, "linsert": {"LINSERT billing BEFORE x y"}, "lset": {"LSET billing 0 x"},
+	"dbsize": {"DBSIZE -> :0"}, "qfilledby": {"QFILLEDBY billing LPUSH"}, "linsert": {"LINSERT billing BEFORE x y"}, "lset": {"LSET billing 0 x"},
 	"rename": {"RENAME billing mail", "RENAME mail billing"}, "renamenx": {"RENAMENX billing mail", "RENAMENX mail billing"},
 	"expire": {"EXPIRE billing 0"}, "pexpire": {"PEXPIRE billing 0"}, "expireat": {"EXPIREAT billing 1"}, "pexpireat": {"PEXPIREAT billing 1"},
 	"persist": {"PERSIST billing"}, "ttl": {"TTL billing"}, "pttl": {"PTTL billing"}, "expiretime": {"EXPIRETIME billing"},
@@ -162,8 +166,8 @@ var attempts = map[string][]string{
 		"CONFIG SET hz 10 Protected-Mode no", "CONFIG SET cluster-secret-also a-secret-of-my-own", "CONFIG RESETSTAT -> +OK", "CONFIG REWRITE -> -ERR"},
 	"acl": {"ACL SETUSER mailer ~*", "ACL GETUSER default -> *", "ACL DELUSER other -> :0", "ACL LIST -> *", "ACL USERS -> *", "ACL LOG",
 		"ACL WHOAMI -> $6", "ACL CAT -> *5"},
-	"cluster": {"CLUSTER MEET 127.0.0.1 0 -> -ERR", "CLUSTER FORGET x -> -ERR", "CLUSTER RESET x -> -ERR", "CLUSTER LEAVING no -> +OK",
-		"CLUSTER NODES -> $", "CLUSTER MYID -> $", "CLUSTER INFO -> $", "CLUSTER SAVECONFIG -> +OK"},
+	"cluster": {"CLUSTER MEET 127.0.0.1 0 -> -ERR", "CLUSTER FORGET x -> -ERR", "CLUSTER RESET x -> -ERR", "CLUSTER LEAVING no -> +OK", "CLUSTER RECOVER -> -ERR",
+		"CLUSTER NODES -> $", "CLUSTER MYID -> $", "CLUSTER INFO -> $", "CLUSTER SAVECONFIG -> +OK", "CLUSTER CANSTOP -> +OK"},
 	"client": {"CLIENT PAUSE 1 -> +OK", "CLIENT UNBLOCK 1 -> :0", "CLIENT LIST -> $", "CLIENT KILL TYPE normal -> :", "CLIENT INFO -> $", "CLIENT ID -> :", "CLIENT GETNAME -> $",
 		"CLIENT SETNAME x -> +OK", "CLIENT SETINFO LIB-VER 1 -> +OK", "CLIENT REPLY ON -> +OK", "CLIENT TRACKING ON -> +OK",
 		"CLIENT CACHING YES -> -ERR", "CLIENT NO-EVICT ON -> +OK", "CLIENT NO-TOUCH ON -> +OK"},
@@ -264,6 +268,7 @@ var requests = map[string][]struct {
 	"PUT /v1/schedules/{name}":         {{"/v1/schedules/new?when=@daily&queue=billing", "x", 403, 403}, {"/v1/schedules/invoices?when=@daily&queue=mail", "x", 403, 403}},
 	"DELETE /v1/schedules/{name}":      {{"/v1/schedules/invoices", "", 403, 403}},
 	"GET /v1/nodes":                    {{"/v1/nodes", "", 200, 200}},
+	"GET /v1/canstop":                  {{"/v1/canstop", "", 200, 200}},
 	"GET /v1/clients":                  {{"/v1/clients", "", 200, 200}},
 	"GET /v1/slowlog":                  {{"/v1/slowlog", "", 403, 403}},
 	"GET /v1/aof":                      {{"/v1/aof", "", 200, 200}},

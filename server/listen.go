@@ -10,6 +10,7 @@ import (
 	"syscall"
 	"time"
 
+	"github.com/disqo/disqo/aof/errno"
 	"github.com/disqo/disqo/cluster/bind"
 	"github.com/disqo/disqo/server/broker"
 	"github.com/disqo/disqo/server/config"
@@ -56,7 +57,8 @@ func listenTCP(words []string, want int, directive string) (all []net.Listener, 
 	if len(hosts) == 0 {
 		hosts = []string{""}
 	}
-	if port = want; want == config.AnyPort {
+	port = want
+	if want == config.AnyPort {
 		port = 0
 	}
 	for _, host := range hosts {
@@ -71,7 +73,7 @@ func listenTCP(words []string, want int, directive string) (all []net.Listener, 
 }
 
 func listenError(err error, directive string) error {
-	if errors.Is(err, syscall.EADDRINUSE) {
+	if errno.Is(err, syscall.EADDRINUSE) {
 		return fmt.Errorf("%w: stop the program that has it, or choose another with --%s", err, directive)
 	}
 	return err
@@ -152,7 +154,8 @@ func (s *Server) addClient(nc net.Conn, commands *session.Commands, login broker
 		return nil
 	}
 	c := conn.New(s.Broker, commands, nc)
-	if c.Client.Login.Store(&login); !s.Clients.Add(cfg.MaxClients, &c.Client) {
+	c.Client.Login.Store(&login)
+	if !s.Clients.Add(cfg.MaxClients, &c.Client) {
 		c.Discard()
 		return nil
 	}

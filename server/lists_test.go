@@ -204,13 +204,13 @@ func TestPushToAFullNode(t *testing.T) {
 	require.Equal(t, ":0\r\n", c.Do("LLEN", "q"))
 
 	open.Do("MULTI")
-	open.Do("DEL", "q")
+	open.Do("DEL", "none")
 	open.Do("RPUSH", "other", "x")
 	require.Equal(t, ":1\r\n", c.Do("RPUSH", "q", strings.Repeat("x", 800_000)))
 	require.Equal(t, "-"+oom, c.Do("RPUSH", "q", "x"))
 	require.Equal(t, "-EXECABORT Transaction discarded because of: "+oom, open.Do("EXEC"))
 	open.Do("MULTI")
-	require.Equal(t, "-"+oom, open.Do("RPUSH", "other", "x"))
+	require.Equal(t, queued, open.Do("RPUSH", "other", "x"), "a removal may follow")
 	require.Contains(t, open.Do("EXEC"), "-EXECABORT")
 	require.Equal(t, []any{int64(1), int64(1)}, transact(t, c, "LLEN q", "DEL q"), "consumers can make room")
 }

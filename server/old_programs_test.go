@@ -86,7 +86,7 @@ func TestUsersWhoLackQueuesAreNamed(t *testing.T) {
 
 	c := srv.Dial(t)
 	require.Equal(t, ok+ok, c.Do("ACL", "SETUSER", "tracer", ">other")+c.Do("ACL", "SETUSER", "late", "on", "+slowlog"))
-	require.Equal(t, 1, strings.Count(log.String(), "tracer"))
+	require.Equal(t, 1, strings.Count(log.String(), "users=tracer"))
 	require.Contains(t, log.String(), `users=late refused="SLOWLOG GET"`)
 }
 

@@ -60,7 +60,7 @@ func TestSlowSubscriberIsClosed(t *testing.T) {
 				sent := time.Now()
 				receivers := publisher.Do("PUBLISH", "c", text)
 				require.Equal(t, pushed(2, "message", "c", text), fast.Raw())
-				require.Less(t, time.Since(sent), 5*time.Second)
+				require.Less(t, time.Since(sent), 10*time.Second, "PUBLISH must not wait for client-write-timeout")
 				return receivers == ":1\r\n"
 			})
 			require.Contains(t, log.String(), "a subscriber does not keep up and is closed")

@@ -5,7 +5,6 @@ import (
 	"strconv"
 	"time"
 
-	"github.com/disqo/disqo/server/node/peers"
 	"github.com/disqo/disqo/server/resp"
 	"github.com/disqo/disqo/server/session"
 )
@@ -20,11 +19,12 @@ const (
 
 	catchUpPause    = 200 * time.Millisecond // between two questions to the peers
 	catchUpPauseMax = 2 * time.Second        // the same, if they need long to count their jobs
-	catchUpPatience = 10 * time.Second       // without progress
+	catchUpTimeout  = 10 * time.Second       // without progress
 	catchUpMax      = 10 * time.Minute
 
 	// owedPart has two arguments: the id of the node that asks, and for how many milliseconds it has been back. The reply is
-	// the result of Recovery.Owed, or null if the node that answers is not ready itself.
+	// the result of Recovery.Owed, or null if the node that answers is not ready itself. CLUSTER CANSTOP adds a third
+	// argument, which only nodes of 0.4 accept.
 	owedPart = "owed"
 )
 
@@ -33,7 +33,10 @@ func (s *Server) unready() string {
 	if reason := s.unable(); reason != "" {
 		return reason
 	}
-	if !s.caughtUp.Load() && !peers.Working(s.Node.Peers.View()).Empty() {
+	if s.Node.Peers.AwaitsVote() {
+		return "it is waiting to become a voter"
+	}
+	if !s.caughtUp.Load() && !s.Node.Peers.View().Responsive().Empty() {
 		return "it is catching up with the other nodes"
 	}
 	return ""
@@ -53,7 +56,7 @@ func (s *Server) unable() string {
 		return "it is leaving the cluster"
 	case outdated != nil:
 		return outdated.Error()
-	case len(s.Config.Get().Join) > 0 && s.Node.Peers.Size() == 1 && time.Since(s.Started) < joinTimeout:
+	case s.Unjoined() && time.Since(s.Started) < joinTimeout:
 		return "it has not found the nodes that it shall join"
 	}
 	return s.Node.Peers.Unready()
@@ -78,7 +81,7 @@ func (s *Server) catchUp() {
 		if work < last {
 			progressAt = askedAt
 		}
-		if askedAt.Sub(progressAt) > catchUpPatience || askedAt.Sub(began) > catchUpMax {
+		if askedAt.Sub(progressAt) > catchUpTimeout || askedAt.Sub(began) > catchUpMax {
 			s.Log.Info("this node reports ready, although not all nodes have confirmed that it has caught up")
 			return
 		}
@@ -102,7 +105,7 @@ func (s *Server) pause(d time.Duration) bool {
 // askOwed returns how much work the living peers have left for this node, and whether one of them may be ready.
 func (s *Server) askOwed(backFor time.Duration) (work int, othersServe bool) {
 	v := s.Node.Peers.View()
-	ids, linked := s.Node.Peers.Names(v.Known.Minus(v.Gone)), s.Node.Peers.Names(peers.Working(v))
+	ids, linked := s.Node.Peers.Names(v.Members().Minus(v.Gone)), s.Node.Peers.Names(v.Responsive())
 	replies := session.AskPeers(s.Broker, ids, owedPart, s.Node.Self.ID(), strconv.FormatInt(backFor.Milliseconds(), 10))
 	for _, id := range ids {
 		switch kind, owed, _, answered := resp.CutHead(replies[id]); {
@@ -118,7 +121,7 @@ func (s *Server) askOwed(backFor time.Duration) (work int, othersServe bool) {
 // answerOwed runs owedPart.
 func (s *Server) answerOwed(c *session.Session, args [][]byte) {
 	backFor, err := strconv.ParseInt(string(args[2]), 10, 64)
-	if err != nil || len(args[1]) != len(s.Node.Self.ID()) || s.unready() != "" {
+	if err != nil || len(args) > 3 || len(args[1]) != len(s.Node.Self.ID()) || s.unready() != "" {
 		c.Reply.Null()
 		return
 	}

@@ -44,7 +44,7 @@ const reservedFiles = 64
 func (s *Server) limitMaxClients(cfg *config.Config) {
 	limit, reserved := fileLimit(), reservedFiles
 	if s.http != nil {
-		reserved += s.httpConns.max
+		reserved += s.httpConns.Max()
 	}
 	if limit == 0 || cfg.MaxClients <= limit-reserved {
 		return

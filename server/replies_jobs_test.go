@@ -133,6 +133,7 @@ func TestQStatClusterReply(t *testing.T) {
 			"name", "q", "len", int64(1), "blocked", int64(0), "jobs-in", int64(2), "jobs-out", int64(1), "in-rate", int64(0), "out-rate", int64(0),
 			"active", int64(1), "delayed", int64(0), "dead", int64(0), "oldest-age", int64(0), "nodes", int64(1),
 			"retrying", int64(0), "done", int64(0), "failed", int64(0), "done-rate", int64(0), "failed-rate", int64(0), "failing-since", int64(0),
+			"memory-bytes", decode(t, c.Do("MEMORY", "USAGE", "q")),
 		}, got)
 	})
 }
@@ -199,7 +200,7 @@ func TestErrorTexts(t *testing.T) {
 		{"ADDJOB full x 0 MAXLEN 1", "MAXLEN Queue is already longer than the specified MAXLEN count"},
 		{"ADDJOB q x 0 DELAY 5 TTL 5", "ERR The specified DELAY is greater than TTL. Job refused since would never be delivered"},
 		{"ADDJOB paused x 0", "PAUSED Queue paused in input, try later"},
-		{"GETJOB FROM", "ERR syntax error: a value of FROM is missing, try GETJOB [NOHANG] [TIMEOUT ms] [COUNT n] [WITHCOUNTERS] [WITHTOKEN] [WITHTRIES] [WITHKICKS] [HELD] FROM queue [queue ...]"},
+		{"GETJOB FROM", "ERR syntax error: a value of FROM is missing, try GETJOB [NOHANG] [TIMEOUT ms] [COUNT n] [WITHCOUNTERS] [WITHTOKEN] [WITHTRIES] [WITHKICKS] [WITHCRASHES] [HELD] FROM queue [queue ...]"},
 		{"NOSUCH", "ERR unknown command 'NOSUCH'"},
 		{"SHOW", "ERR wrong number of arguments for 'show' command"},
 	} {

@@ -67,7 +67,7 @@ func TestWarningOfASchedule(t *testing.T) {
 	c := p.Dial(t)
 	require.Equal(t, "+OK\r\n", c.Do("SCHEDULE", "s", "*/90 * * * *", "q", "b", "0"))
 	require.Regexp(t, `(?s)^\*1\r\n\*16\r\n.*\r\nwarning\r\n.*@every 90m`, c.Do("SCHEDULES"))
-	servertest.Until(t, "it is logged", servertest.Patience, func() bool { return strings.Contains(p.Log(), "a schedule may not mean") })
+	servertest.Until(t, "it is logged", servertest.Timeout, func() bool { return strings.Contains(p.Log(), "a schedule may not mean") })
 }
 
 // A user with some queues sees and changes only the schedules that add jobs to these.

@@ -17,12 +17,13 @@ import (
 	"github.com/disqo/disqo/server/acl"
 	"github.com/disqo/disqo/server/beanstalk"
 	"github.com/disqo/disqo/server/broker"
-	"github.com/disqo/disqo/server/certs"
+	"github.com/disqo/disqo/server/broker/certs"
 	"github.com/disqo/disqo/server/command"
 	"github.com/disqo/disqo/server/command/schedules"
 	"github.com/disqo/disqo/server/config"
-	"github.com/disqo/disqo/server/fault"
 	"github.com/disqo/disqo/server/httpapi"
+	"github.com/disqo/disqo/server/httpapi/backend"
+	"github.com/disqo/disqo/server/internal/fault"
 	"github.com/disqo/disqo/server/node/clock"
 	"github.com/disqo/disqo/server/session"
 )
@@ -32,11 +33,11 @@ type Server struct {
 	*broker.Broker
 	commands *session.Commands
 
-	listeners []net.Listener
-	conns     sync.WaitGroup // connections and HTTP requests
-	guests    guests
-	refusing  chan struct{} // has an element for each TLS client that is being refused
-	certs     *certs.Store  // for TLS clients; nil if there is no port for them
+	listeners         []net.Listener
+	conns             sync.WaitGroup // connections and HTTP requests
+	forwardedSessions forwardedSessions
+	refusing          chan struct{} // has an element for each TLS client that is being refused
+	certs             *certs.Store  // for TLS clients; nil if there is no port for them
 
 	sentinelListeners []net.Listener
 	sentinelCommands  *session.Commands
@@ -44,13 +45,11 @@ type Server struct {
 	beanstalkListeners []net.Listener
 	beanstalk          *beanstalk.Service
 
-	http          *http.Server // this and the next five fields are for HTTP; nil if there is no HTTP side
+	http          *http.Server // this and the next four fields are for HTTP; nil if there is no HTTP side
 	httpListeners []net.Listener
 	httpAPI       *httpapi.Server
-	httpConns     *httpConns
-	broadcasts    *broadcasts
+	httpConns     *backend.Conns
 	httpTasks     sync.WaitGroup
-	listed        listedQueues
 
 	loadingWait time.Duration // see loadingWaitMax
 	loaded      func()        // called when the append-only file was read; may be nil
@@ -90,10 +89,10 @@ func New(o Options) (*Server, error) {
 		return nil, err
 	}
 	s := &Server{loaded: o.Loaded, ready: o.Ready, refusing: make(chan struct{}, refusalsMax), loadingWait: loadingWaitMax}
-	s.guests.quit = make(chan struct{})
+	s.forwardedSessions.quit = make(chan struct{})
 	b, err := broker.New(broker.Options{
 		Config: o.Config, Log: o.Log, Level: o.LogLevel, Build: o.Build, LogFS: o.LogFS, Clock: o.Clock, Embedded: o.Embedded,
-		ScheduledJob: schedules.ScheduledJob, OnGuest: s.acceptGuest, OnQuestion: s.acceptQuestion, ErrorText: fault.Text,
+		ScheduledJob: schedules.ScheduledJob, OnForwarded: s.acceptForwarded, OnQuestion: s.acceptQuestion, ErrorText: fault.Text,
 	})
 	if err != nil {
 		return nil, err
@@ -112,6 +111,7 @@ func New(o Options) (*Server, error) {
 	s.limitMaxClients(cfg)
 	s.Config.OnChange(s.Apply)
 	s.commands.Parts[owedPart] = session.Part{Run: s.answerOwed, Arity: 3}
+	s.commands.Parts[driftPart] = session.Part{Run: s.answerDrift, Arity: 2}
 	if hidden := s.commands.Hidden(); len(hidden) > 0 {
 		s.Log.Warn("rename-command uses the names of newer commands, which clients cannot call now; choose other names", "names", hidden)
 	}
@@ -150,7 +150,7 @@ func (s *Server) open(cfg *config.Config) error {
 // Close releases everything that New opened. After an error, the end of the append-only file may not be on disk.
 func (s *Server) Close() (err error) {
 	s.closeHTTP()
-	s.endGuests()
+	s.endForwardedSessions()
 	for _, l := range slices.Concat(s.listeners, s.sentinelListeners, s.beanstalkListeners) {
 		_ = l.Close()
 	}
@@ -160,7 +160,7 @@ func (s *Server) Close() (err error) {
 	if s.Node != nil {
 		err = s.Node.Close()
 	}
-	s.guests.running.Wait()
+	s.forwardedSessions.running.Wait()
 	if err := s.Identity.Close(); err != nil && !errors.Is(err, os.ErrClosed) {
 		s.Log.Warn("releasing the identity failed; no action is needed, as the lock ends with the process", "error", err)
 	}
@@ -229,6 +229,7 @@ func (s *Server) Run(ctx context.Context) error {
 	once.Do(serve)
 	s.serveBeanstalk()
 	s.Go(s.catchUp)
+	s.Go(s.watchDrift)
 	s.logReady()
 	if s.ready != nil {
 		s.ready()

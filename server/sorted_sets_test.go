@@ -49,7 +49,7 @@ func TestSortedSetsAreQueues(t *testing.T) {
 		"ordered": {"QSET s ORDERED; ZADD s 3 c -> FAILED the queue is ORDERED...", "ZPOPMIN s -> [a 1]"},
 		"renamed": {"QSET o ORDERED; RENAME s o -> FAILED the queue is ORDERED...", "ZCARD s -> 2"},
 		"full node": {
-			"CONFIG SET maxmemory 1; ZADD s 3 c -> OOM...", "MULTI; ZREM s a; LPUSH l a; EXEC -> EXECABORT...", "ZPOPMIN s -> [a 1]", "ZREM s b -> 1",
+			"CONFIG SET maxmemory 1; ZADD s 3 c -> OOM...", "MULTI; ZREM s c; LPUSH l c; EXEC -> EXECABORT...", "ZPOPMIN s -> [a 1]", "ZREM s b -> 1",
 		},
 		"producer": {
 			"ACL SETUSER p on nopass ~s +@produce; AUTH p x; ZADD s 3 c -> 1", "ZADD other 1 a -> NOPERM...", "ZPOPMIN s -> NOPERM...",

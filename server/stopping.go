@@ -114,6 +114,7 @@ func (s *Server) beginRequest() bool {
 const handOverMin = time.Second
 
 func (s *Server) stop() error {
+	defer s.Audit.Flush()
 	maxWait := time.Duration(s.Config.Get().ShutdownTimeout) * time.Second
 	until := time.Now().Add(maxWait)
 	s.resign(until)

@@ -5,7 +5,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/disqo/disqo/server/cron"
+	"github.com/disqo/disqo/server/node/cron"
 )
 
 // changedZoneWarning warns if a value of the variable TZ meant UTC in version 0.3, and now means another zone. That version knew

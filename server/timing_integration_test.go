@@ -28,7 +28,6 @@ func TestClientPauseDelaysAllClients(t *testing.T) {
 	require.Equal(t, pong, other.Do("PING"))
 	start := time.Now()
 	require.Equal(t, ok, c.Do("CLIENT", "PAUSE", "600"))
-	require.Less(t, time.Since(start), 500*time.Millisecond, "CLIENT PAUSE itself replies at once")
 	late := srv.Dial(t)
 	late.Send(bulks("ADDJOB", "q", "x", "0") + bulks("PING"))
 	require.Equal(t, pong, other.Do("PING"))
@@ -37,6 +36,7 @@ func TestClientPauseDelaysAllClients(t *testing.T) {
 	require.Equal(t, pong, late.Raw())
 	require.Equal(t, "-ERR timeout is not an integer or out of range\r\n", c.Do("CLIENT", "PAUSE", "x"))
 	require.Equal(t, "-ERR timeout is negative\r\n", c.Do("CLIENT", "PAUSE", "-1"))
+	require.Equal(t, ok, c.Do("CLIENT", "PAUSE", "600000"), "CLIENT PAUSE itself replies at once")
 }
 
 func TestConfigSetTimeoutClosesIdleClientsOnly(t *testing.T) {
@@ -99,10 +99,10 @@ func TestDebugSleepDelaysOnlyItsClient(t *testing.T) {
 	start := time.Now()
 	c.Send(bulks("DEBUG", "SLEEP", "1.2") + bulks("PING"))
 	require.Equal(t, ok, c.Raw())
-	require.Equal(t, pong, other.Do("PING"))
-	require.Less(t, time.Since(start), 1000*time.Millisecond, "DEBUG SLEEP must not delay other clients")
 	require.Equal(t, pong, c.Raw())
 	require.GreaterOrEqual(t, time.Since(start), 1199*time.Millisecond)
+	require.Equal(t, ok, c.Do("DEBUG", "SLEEP", "600"))
+	require.Equal(t, pong, other.Do("PING"), "DEBUG SLEEP must not delay other clients")
 }
 
 // A client may send a whole pipeline before it reads a reply. It gets all its jobs, even if it reads nothing for longer
@@ -153,7 +153,7 @@ func TestGetJobTimeoutsAreExactWithManyClients(t *testing.T) {
 	done.Wait()
 	slices.Sort(late)
 	require.GreaterOrEqual(t, late[0], -2*time.Millisecond, "no timeout is early")
-	require.Less(t, late[n/2], 100*time.Millisecond, "%v", late)
+	require.Less(t, late[n/2], 300*time.Millisecond, "%v", late)
 }
 
 // The broker process is suspended for longer than timeout. Clients that sent something meanwhile are not idle.
@@ -173,13 +173,13 @@ func TestSuspendedBrokerReadsCommandsBeforeRetry(t *testing.T) {
 	t.Parallel()
 	p := servertest.Exec(t)
 	worker, second := p.Dial(t), p.Dial(t)
-	id := worker.Job("q", "work", "RETRY", "1")
+	id := worker.Job("q", "work", "RETRY", "4")
 	require.Contains(t, worker.Do("GETJOB", "FROM", "q"), id)
-	second.Send("GETJOB TIMEOUT 3500 FROM q\r\n")
-	servertest.Until(t, "the second worker waits", 5*time.Second, func() bool { return worker.Info("clients", "blocked_clients") == "1" })
+	second.Send("GETJOB TIMEOUT 6500 FROM q\r\n")
+	servertest.Until(t, "the second worker waits", waitLimit, func() bool { return worker.Info("clients", "blocked_clients") == "1" })
 	require.NoError(t, p.Cmd.Process.Signal(syscall.SIGSTOP))
-	time.AfterFunc(1500*time.Millisecond, func() { _ = p.Cmd.Process.Signal(syscall.SIGCONT) })
-	require.Equal(t, ":1\r\n", worker.Do("WORKING", id), "sent while the broker was suspended")
+	time.AfterFunc(4500*time.Millisecond, func() { _ = p.Cmd.Process.Signal(syscall.SIGCONT) })
+	require.Equal(t, ":4\r\n", worker.Do("WORKING", id), "sent while the broker was suspended")
 	require.Equal(t, ":1\r\n", worker.Do("ACKJOB", id))
 	require.Equal(t, "*-1\r\n", second.Raw())
 }
@@ -195,7 +195,7 @@ func TestTimeoutWithHeldJobs(t *testing.T) {
 	require.Equal(t, "+PONG\r\n", silent.Do("PING"))
 	require.Equal(t, "+OK\r\n", c.Do("CONFIG", "SET", "timeout", "1"))
 	closed := func(client *servertest.Client) {
-		require.NoError(t, client.Conn.SetReadDeadline(time.Now().Add(10*time.Second)))
+		require.NoError(t, client.Conn.SetReadDeadline(time.Now().Add(waitLimit)))
 		_, err := io.ReadAll(client.Conn)
 		require.NoError(t, err)
 	}
@@ -226,7 +226,7 @@ func TestHeldJobsOverHTTP(t *testing.T) {
 	hangUp()
 	_, err = io.ReadAll(answer.Body)
 	require.Error(t, err)
-	require.Contains(t, c.Do("GETJOB", "TIMEOUT", "5000", "FROM", "q"), id)
+	require.Contains(t, c.Do("GETJOB", "TIMEOUT", "25000", "FROM", "q"), id)
 
 	// The answer ends when the broker stops.
 	c.Job("q", "more work")
@@ -235,7 +235,7 @@ func TestHeldJobsOverHTTP(t *testing.T) {
 	defer answer.Body.Close()
 	began := time.Now()
 	s.Stop(t)
-	require.Less(t, time.Since(began), 5*time.Second)
+	require.Less(t, time.Since(began), 10*time.Second, "it must not wait for shutdown-timeout")
 	_, err = io.ReadAll(answer.Body)
 	require.NoError(t, err)
 }
@@ -247,7 +247,7 @@ func TestSchedule(t *testing.T) {
 	c := p.Dial(t)
 	require.Equal(t, "+OK\r\n", c.Do("SCHEDULE", "tick", "@every 1s", "q", "body", "0", "TTL", "60", "PRIORITY", "5"))
 	for range 2 {
-		got := c.Do("GETJOB", "TIMEOUT", "5000", "FROM", "q")
+		got := c.Do("GETJOB", "TIMEOUT", "25000", "FROM", "q")
 		require.Contains(t, got, "body")
 		id := regexp.MustCompile(`D-\S+`).FindString(got)
 		require.Contains(t, c.Do("SHOW", id, "FULL"), "schedule tick 20")
@@ -257,7 +257,7 @@ func TestSchedule(t *testing.T) {
 	require.Equal(t, 0, p.Terminate(t))
 	p = servertest.ExecIn(t, p.Dir, "--appendonly", "yes")
 	c = p.Dial(t)
-	require.Contains(t, c.Do("GETJOB", "TIMEOUT", "5000", "FROM", "q"), "body")
+	require.Contains(t, c.Do("GETJOB", "TIMEOUT", "25000", "FROM", "q"), "body")
 	require.Equal(t, ":1\r\n", c.Do("UNSCHEDULE", "tick"))
 	require.Equal(t, ":0\r\n", c.Do("UNSCHEDULE", "tick"))
 	require.Equal(t, "*0\r\n", c.Do("SCHEDULES"))

@@ -7,7 +7,7 @@ import (
 	"log/slog"
 	"net"
 
-	"github.com/disqo/disqo/server/certs"
+	"github.com/disqo/disqo/server/broker/certs"
 	"github.com/disqo/disqo/server/config"
 	"github.com/disqo/disqo/server/conn"
 )

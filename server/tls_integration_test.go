@@ -54,9 +54,7 @@ func TestIncompleteTLSHandshake(t *testing.T) {
 		require.NoError(t, err)
 	}
 	require.Equal(t, pong, servertest.DialTLS(t, addr, ca.Client("")).Do("PING"))
-	began := time.Now()
 	servertest.Until(t, "the clients are gone", waitLimit, func() bool { return root.Info("clients", "connected_clients") == "3" })
-	require.Less(t, time.Since(began), 10*time.Second)
 }
 
 // The time for AUTH starts after the TLS handshake, however long that takes.

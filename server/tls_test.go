@@ -12,7 +12,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/disqo/disqo/bench"
+	"github.com/disqo/disqo/server/tests/process"
 	"github.com/disqo/disqo/server/tests/servertest"
 )
 
@@ -70,7 +70,7 @@ func TestTLSOnly(t *testing.T) {
 	t.Parallel()
 	ca := servertest.NewAuthority(t)
 	cert, key := ca.Issue("broker")
-	port := strconv.Itoa(bench.FreePort())
+	port := strconv.Itoa(process.FreePort())
 	srv := servertest.Start(t, "--port", port, "--cluster-port", "0", "--tls-port", port, "--tls-cert-file", cert, "--tls-key-file", key)
 	require.Equal(t, pong, servertest.DialTLS(t, srv.Addr, ca.Client("")).Do("PING"))
 	require.Len(t, srv.Broker.Addrs(), 1)

@@ -111,7 +111,8 @@ func TestTransactionLimits(t *testing.T) {
 			}
 			var last string
 			for range 3 {
-				if last = c.Do("ADDJOB", "q", body, "0"); last != queued {
+				last = c.Do("ADDJOB", "q", body, "0")
+				if last != queued {
 					break
 				}
 			}

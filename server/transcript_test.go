@@ -38,7 +38,7 @@ var intended = []servertest.Difference{
 	},
 	{
 		Section: 1, Request: `*2\r\n$7\r\nCOMMAND\r\n$5\r\nCOUNT\r\n`,
-		Reply:  `:132\r\n`,
+		Reply:  `:136\r\n`,
 		Reason: `Disqo has more commands than Disque, for example MULTI, ACL and BACKUP`,
 	},
 	{

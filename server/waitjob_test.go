@@ -25,7 +25,7 @@ func TestWaitForTheEndOfAJob(t *testing.T) {
 			channel := "disqo:job:" + id
 			require.Contains(t, subscriber.Do("SUBSCRIBE", channel), channel)
 			waiting.Send("WAITJOB " + id + " 20000\r\n")
-			servertest.Until(t, "both wait", servertest.Patience, func() bool { return c.Do("PUBSUB", "NUMSUB", channel) == "*2\r\n$50\r\n"+channel+"\r\n:2\r\n" })
+			servertest.Until(t, "both wait", servertest.Timeout, func() bool { return c.Do("PUBSUB", "NUMSUB", channel) == "*2\r\n$50\r\n"+channel+"\r\n:2\r\n" })
 			require.Equal(t, ":1\r\n", c.Do(test.end, id))
 			require.Equal(t, test.outcome, waiting.Raw())
 			require.Contains(t, subscriber.Raw(), "\r\n"+test.message+"\r\n")

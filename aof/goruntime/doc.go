@@ -1,6 +1,4 @@
-// Package goruntime has the two optimizations that depend on internals of Go's runtime: CalmMonitor, and on Linux
-// YieldingFdatasync.
+// Package goruntime has the only part of the AOF that depends on internals of Go's runtime: YieldingFdatasync, for Linux.
 //
-// Read assumptions_linux_test.go first. If one of its tests fails with a new Go, measure whether the optimization still
-// helps, and then adapt or delete it.
+// Read fdatasync_linux.go first. An integration test in cmd/disqo/sysmon checks what it assumes of the scheduler.
 package goruntime

@@ -24,7 +24,8 @@ func states(f *FS, show func(*FS) string) map[string]int {
 		})
 		found[show(c)]++
 		for i = 0; i < len(digits); i++ {
-			if digits[i]++; digits[i] < bases[i] {
+			digits[i]++
+			if digits[i] < bases[i] {
 				break
 			}
 			digits[i] = 0

@@ -101,7 +101,7 @@ func (h *handle) Truncate(size int64) error {
 	return h.resize(Truncate, size)
 }
 
-// resize does the work of Allocate and Truncate.
+// resize sets the size of the file, unless the simulated disk is full. Allocate never shrinks it.
 func (h *handle) resize(kind Kind, size int64) error {
 	err := h.begin(Op{Kind: kind, Len: size})
 	if err == nil {

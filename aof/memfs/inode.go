@@ -109,10 +109,11 @@ func (n *inode) setSector(i int, s *sector) {
 	if n.dirty == nil {
 		n.dirty = map[int][]*sector{}
 	}
-	if len(n.dirty[i]) == 0 {
-		n.dirty[i] = append(n.dirty[i], n.sectors[i])
+	if versions := n.dirty[i]; len(versions) > 0 {
+		n.dirty[i] = append(versions, s)
+	} else {
+		n.dirty[i] = []*sector{n.sectors[i], s}
 	}
-	n.dirty[i] = append(n.dirty[i], s)
 	n.sectors[i] = s
 	delete(n.lostBySync, i)
 }

@@ -130,7 +130,7 @@ func (f *FS) Used() int64 {
 	return f.used()
 }
 
-// used is Used for callers that hold the mutex.
+// used returns the bytes that all files occupy, in whole sectors. The caller holds the mutex.
 func (f *FS) used() (sum int64) {
 	seen := make(map[*inode]bool, len(f.names))
 	for _, n := range f.names {

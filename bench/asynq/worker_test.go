@@ -7,19 +7,17 @@ package asynq
 import (
 	"context"
 	"fmt"
-	"os/exec"
 	"strconv"
 	"sync"
 	"sync/atomic"
 	"testing"
-	"time"
 
 	"github.com/hibiken/asynq"
 	"github.com/redis/go-redis/v9"
 	"github.com/stretchr/testify/require"
 
-	"github.com/disqo/disqo/bench"
 	"github.com/disqo/disqo/client"
+	"github.com/disqo/disqo/server/tests/process"
 	"github.com/disqo/disqo/server/tests/servertest"
 )
 
@@ -136,16 +134,8 @@ func broker(b *testing.B) *client.Client {
 // redisServer starts Redis without persistence.
 func redisServer(b *testing.B) asynq.RedisClientOpt {
 	b.Helper()
-	port := strconv.Itoa(bench.FreePort())
-	cmd := exec.Command(servertest.Need(b, "redis-server"), "--bind", "127.0.0.1", "--port", port, "--save", "")
-	require.NoError(b, cmd.Start())
-	b.Cleanup(func() {
-		_ = cmd.Process.Kill()
-		_ = cmd.Wait()
-	})
+	port := strconv.Itoa(process.FreePort())
 	addr := "127.0.0.1:" + port
-	r := redis.NewClient(&redis.Options{Addr: addr})
-	defer r.Close()
-	servertest.Until(b, "redis-server answers", 10*time.Second, func() bool { return r.Ping(b.Context()).Err() == nil })
+	servertest.ExecOther(b, addr, servertest.Need(b, "redis-server"), "--bind", "127.0.0.1", "--port", port, "--save", "")
 	return asynq.RedisClientOpt{Addr: addr}
 }

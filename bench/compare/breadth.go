@@ -5,8 +5,8 @@ import (
 	"fmt"
 	"net"
 
-	"github.com/disqo/disqo/bench"
 	"github.com/disqo/disqo/bench/load"
+	"github.com/disqo/disqo/server/tests/process"
 )
 
 // Breadth is the speed of a broker with many queues, connections or groups.
@@ -63,14 +63,16 @@ func (m *runner) appendCases(ctx context.Context, rows []Breadth, s System, dept
 	err := m.inTurns(len(cases), func(run, at int) error {
 		return m.withNewBroker(ctx, s, func(b *broker) error {
 			o := m.options(b, storedSize, depth, m.jobsAt(storedSize, depth))
-			if cases[at].with(&o); cases[at].setting != "" {
-				if _, err := bench.Ask(ctx, o.Addrs[0], "QSET", queue, cases[at].setting); err != nil {
+			cases[at].with(&o)
+			if cases[at].setting != "" {
+				if _, err := process.Ask(ctx, o.Addrs[0], "QSET", queue, cases[at].setting); err != nil {
 					return err
 				}
 			}
 			idle, err := openIdle(ctx, o.Addrs[0], o.Idle)
 			defer closeAll(idle)
-			if o.Idle = 0; err != nil {
+			o.Idle = 0
+			if err != nil {
 				return err
 			}
 			added, err := b.run(ctx, o, "produce")
@@ -98,7 +100,7 @@ func (m *runner) appendCases(ctx context.Context, rows []Breadth, s System, dept
 // openIdle opens connections that do nothing, and waits until the broker has accepted them. If each phase opened its own, it would
 // mostly measure how they are accepted and closed. The caller closes the result, also after an error.
 func openIdle(ctx context.Context, addr string, n int) (conns []net.Conn, err error) {
-	dialer := net.Dialer{Timeout: meetPatience}
+	dialer := net.Dialer{Timeout: meetTimeout}
 	for range n {
 		nc, err := dialer.DialContext(ctx, "tcp", addr)
 		if err != nil {
@@ -106,7 +108,7 @@ func openIdle(ctx context.Context, addr string, n int) (conns []net.Conn, err er
 		}
 		conns = append(conns, nc)
 	}
-	_, err = bench.Ask(ctx, addr, "PING") // its connection is accepted last
+	_, err = process.Ask(ctx, addr, "PING") // its connection is accepted last
 	return conns, err
 }
 

@@ -11,7 +11,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/disqo/disqo/bench"
+	"github.com/disqo/disqo/server/tests/process"
 )
 
 // broker is a running system. It has its own processes, or was started by somebody else.
@@ -19,17 +19,17 @@ type broker struct {
 	s      System
 	addrs  []string
 	loaded []string // those of addrs that get the load
-	procs  []*bench.Process
+	procs  []*process.Process
 	dir    string
-	progs  []bench.Program
+	progs  []process.Program
 
 	stopScraping context.CancelFunc // nil if nobody requests the metrics
 	scraping     sync.WaitGroup
 }
 
 const (
-	meetPatience = 30 * time.Second // the most time until all nodes reach each other
-	pollEvery    = 5 * time.Millisecond
+	meetTimeout = 30 * time.Second // the most time until all nodes reach each other
+	pollEvery   = 5 * time.Millisecond
 )
 
 // start starts a system. Its files are below dir.
@@ -39,7 +39,8 @@ func (s System) start(ctx context.Context, dir, policy string, nodes int) (*brok
 		return b, nil
 	}
 	err := b.prepare(dir, policy, nodes)
-	if b.loaded = b.addrs; err == nil && nodes > 1 {
+	b.loaded = b.addrs
+	if err == nil && nodes > 1 {
 		s.kind.cluster.configure(b)
 	}
 	if err == nil {
@@ -65,10 +66,10 @@ func (b *broker) prepare(dir, policy string, nodes int) (err error) {
 		if err := os.Mkdir(own, 0o755); err != nil {
 			return fmt.Errorf("compare: %w", err)
 		}
-		port := bench.FreePort()
+		port := process.FreePort()
 		addr := net.JoinHostPort(host, strconv.Itoa(port))
 		b.addrs = append(b.addrs, addr)
-		b.progs = append(b.progs, bench.Program{Path: b.s.path, Args: b.s.kind.args(port, own, policy), Dir: own, Addr: addr})
+		b.progs = append(b.progs, process.Program{Path: b.s.path, Args: b.s.kind.args(port, own, policy), Dir: own, Addr: addr})
 	}
 	return nil
 }
@@ -79,11 +80,11 @@ func (b *broker) launch(ctx context.Context) error {
 		prog.Serves = func(ctx context.Context, addr string) error {
 			_, err := b.s.kind.jobs(ctx, addr)
 			if err == errUncounted {
-				return accepts(ctx, addr)
+				return process.Accepts(ctx, addr)
 			}
 			return err
 		}
-		p, err := bench.StartProcess(ctx, prog)
+		p, err := process.Start(ctx, prog)
 		if err != nil {
 			return err
 		}
@@ -93,15 +94,6 @@ func (b *broker) launch(ctx context.Context) error {
 		return b.scrape(ctx)
 	}
 	return nil
-}
-
-// accepts returns an error if the address accepts no connection.
-func accepts(ctx context.Context, addr string) error {
-	nc, err := (&net.Dialer{}).DialContext(ctx, "tcp", addr)
-	if err == nil {
-		_ = nc.Close()
-	}
-	return err
 }
 
 // kill ends the processes.
@@ -143,7 +135,7 @@ func poll(ctx context.Context, done func() (bool, error)) error {
 // cpu returns the processor time that the processes have used.
 func (b *broker) cpu() (sum time.Duration) {
 	for _, p := range b.procs {
-		sum += processCPU(p.PID())
+		sum += p.CPU()
 	}
 	return sum
 }
@@ -151,7 +143,7 @@ func (b *broker) cpu() (sum time.Duration) {
 // resident returns the resident memory of the processes in bytes.
 func (b *broker) resident() (sum int64) {
 	for _, p := range b.procs {
-		sum += processMemory(p.PID())
+		sum += p.Resident()
 	}
 	return sum
 }

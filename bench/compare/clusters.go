@@ -7,7 +7,7 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/disqo/disqo/bench"
+	"github.com/disqo/disqo/server/tests/process"
 )
 
 // cluster says how the nodes of a system find each other.
@@ -24,29 +24,30 @@ var (
 
 // meet connects the nodes to one cluster.
 func (b *broker) meet(ctx context.Context) error {
-	ctx, cancel := context.WithTimeout(ctx, meetPatience)
+	ctx, cancel := context.WithTimeout(ctx, meetTimeout)
 	defer cancel()
 	for _, addr := range b.addrs[1:] {
 		_, port, _ := net.SplitHostPort(addr)
-		if _, err := bench.Ask(ctx, b.addrs[0], "CLUSTER", "MEET", host, port); err != nil {
+		if _, err := process.Ask(ctx, b.addrs[0], "CLUSTER", "MEET", host, port); err != nil {
 			return err
 		}
 	}
 	var missing error
 	err := poll(ctx, func() (bool, error) {
 		for _, addr := range b.addrs {
-			text, err := bench.Ask(ctx, addr, "CLUSTER", "INFO")
+			text, err := process.Ask(ctx, addr, "CLUSTER", "INFO")
 			if err != nil {
 				return false, err
 			}
-			if missing = bench.CheckInfo(text, len(b.addrs)); missing != nil {
+			missing = process.CheckInfo(text, len(b.addrs))
+			if missing != nil {
 				return false, nil
 			}
 		}
 		return true, nil
 	})
 	if err != nil && missing != nil {
-		err = fmt.Errorf("compare: %s: a node %w, after %s", b.s.Name, missing, meetPatience)
+		err = fmt.Errorf("compare: %s: a node %w, after %s", b.s.Name, missing, meetTimeout)
 	}
 	if err == nil && b.s.kind.at != allNodes {
 		err = b.aim(ctx)
@@ -56,21 +57,22 @@ func (b *broker) meet(ctx context.Context) error {
 
 // aim chooses the leader or a follower for the load, as soon as all nodes agree on the leader.
 func (b *broker) aim(ctx context.Context) error {
-	ctx, cancel := context.WithTimeout(ctx, meetPatience)
+	ctx, cancel := context.WithTimeout(ctx, meetTimeout)
 	defer cancel()
 	err := poll(ctx, func() (bool, error) {
 		leaders := map[string]bool{}
 		for _, addr := range b.addrs {
-			id, err := bench.Ask(ctx, addr, "CLUSTER", "MYID")
+			id, err := process.Ask(ctx, addr, "CLUSTER", "MYID")
 			if err != nil {
 				return false, err
 			}
-			text, err := bench.Ask(ctx, addr, "CLUSTER", "INFO")
+			text, err := process.Ask(ctx, addr, "CLUSTER", "INFO")
 			if err != nil {
 				return false, err
 			}
-			leader := bench.Field(text, "cluster_leader")
-			if leaders[leader] = true; (leader == id) == (b.s.kind.at == theLeader) {
+			leader := process.Field(text, "cluster_leader")
+			leaders[leader] = true
+			if (leader == id) == (b.s.kind.at == theLeader) {
 				b.loaded = []string{addr}
 			}
 		}
@@ -93,10 +95,10 @@ func (b *broker) nameThePrimary() {
 }
 
 func (b *broker) awaitReplicas(ctx context.Context) error {
-	ctx, cancel := context.WithTimeout(ctx, meetPatience)
+	ctx, cancel := context.WithTimeout(ctx, meetTimeout)
 	defer cancel()
 	err := poll(ctx, func() (bool, error) {
-		text, err := bench.Ask(ctx, b.addrs[0], "INFO", "replication")
+		text, err := process.Ask(ctx, b.addrs[0], "INFO", "replication")
 		return strings.Count(text, "state=online") == len(b.addrs)-1, err
 	})
 	if err != nil {
@@ -109,7 +111,7 @@ func (b *broker) awaitReplicas(ctx context.Context) error {
 func (b *broker) nameRoutes() {
 	var routes []string
 	for range b.progs {
-		routes = append(routes, "nats://"+net.JoinHostPort(host, strconv.Itoa(bench.FreePort())))
+		routes = append(routes, "nats://"+net.JoinHostPort(host, strconv.Itoa(process.FreePort())))
 	}
 	for i := range b.progs {
 		b.progs[i].Args = append(b.progs[i].Args, "--cluster_name", queue, "--cluster", routes[i], "--routes", strings.Join(routes, ","))

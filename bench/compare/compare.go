@@ -11,9 +11,9 @@ import (
 	"strings"
 	"time"
 
-	"github.com/disqo/disqo/bench"
 	"github.com/disqo/disqo/bench/bounds"
 	"github.com/disqo/disqo/bench/load"
+	"github.com/disqo/disqo/server/tests/process"
 )
 
 // Options are the options of Run. If a field is zero, its default applies.
@@ -34,6 +34,7 @@ type Options struct {
 	Waiting  int       // in "delivery", the number of waiting consumers, default 50
 	Rate     int       // in "delivery", jobs per second, default 1,000
 	Seconds  int       // duration of "delivery", default 10
+	Commit   string    // of the program that measures, for the report
 	Progress io.Writer // gets a line for each measurement; nil for none
 }
 
@@ -141,13 +142,13 @@ func Run(ctx context.Context, o Options) (r Report, err error) {
 	if err := o.fill(); err != nil {
 		return r, err
 	}
-	dir, err := bench.WorkDir(o.Dir, "disqo-compare")
+	dir, err := process.WorkDir(o.Dir, "disqo-compare")
 	if err != nil {
 		return r, fmt.Errorf("compare: %w", err)
 	}
 	defer func() { _ = os.RemoveAll(dir) }()
 	r = Report{
-		Began: time.Now().UTC().Truncate(time.Second), Commit: bench.Commit(), Machine: machine(),
+		Began: time.Now().UTC().Truncate(time.Second), Commit: o.Commit, Machine: machine(),
 		Systems: names(o.Systems), Runs: o.Runs, Policy: o.Policy, Nodes: o.Nodes, Clients: o.Clients,
 	}
 	m := &runner{o: o, dir: dir}

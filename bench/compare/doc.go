@@ -17,5 +17,6 @@
 //	growth      costs of a job when many jobs are stored
 //	breadth     speed with many queues, connections or groups
 //	scale       the cost of each command of Disqo at ten times the size
+//	transfer    the rates of disqo export and disqo import
 //	redis       throughput of versions of Disqo and of Redis, in fixed setups
 package compare

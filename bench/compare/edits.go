@@ -6,8 +6,8 @@ import (
 	"strconv"
 	"time"
 
-	"github.com/disqo/disqo/bench"
 	"github.com/disqo/disqo/bench/load"
+	"github.com/disqo/disqo/server/tests/process"
 )
 
 // Edit is the time of a command that changes the middle of a long list.
@@ -64,11 +64,12 @@ func timeCommand(ctx context.Context, addr string, command []string) (float64, e
 	all := make([]float64, editsPerRun)
 	for i := range all {
 		began := time.Now()
-		reply, err := bench.Ask(ctx, addr, command...)
+		reply, err := process.Ask(ctx, addr, command...)
 		if err != nil {
 			return 0, err
 		}
-		if all[i] = float64(time.Since(began).Microseconds()); reply == "-1" {
+		all[i] = float64(time.Since(began).Microseconds())
+		if reply == "-1" {
 			return 0, fmt.Errorf("compare: %s has not found its element", command[0])
 		}
 	}

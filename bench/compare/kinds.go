@@ -11,7 +11,7 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/disqo/disqo/bench"
+	"github.com/disqo/disqo/server/tests/process"
 )
 
 // kind is a kind of system.
@@ -92,12 +92,12 @@ func appendOnly(policy string) []string {
 
 // ample returns arguments that limit memory far above what the jobs need. A lower limit could slow down the broker.
 func ample(port int, dir, policy string) []string {
-	return bench.Flags(host, port, dir, append(appendOnly(policy), "--maxmemory", "16gb")...)
+	return process.Flags(host, port, dir, append(appendOnly(policy), "--maxmemory", "16gb")...)
 }
 
 // redis returns arguments that turn off snapshots, because only logs are compared.
 func redis(port int, dir, policy string) []string {
-	return bench.Flags(host, port, dir, append(appendOnly(policy), "--save", "")...)
+	return process.Flags(host, port, dir, append(appendOnly(policy), "--save", "")...)
 }
 
 // System is a system to measure.
@@ -175,17 +175,17 @@ func (k kind) jobs(ctx context.Context, addr string) (int, error) {
 		return 0, errUncounted
 	}
 	if k.count[0] != "INFO" {
-		text, err := bench.Ask(ctx, addr, k.count...)
+		text, err := process.Ask(ctx, addr, k.count...)
 		if err != nil {
 			return 0, err
 		}
 		return strconv.Atoi(text)
 	}
-	text, err := bench.Ask(ctx, addr, "INFO", "jobs")
+	text, err := process.Ask(ctx, addr, "INFO", "jobs")
 	if err != nil {
 		return 0, err
 	}
-	n := bench.Field(text, "registered_jobs")
+	n := process.Field(text, "registered_jobs")
 	if n == "" {
 		return 0, errUncounted
 	}

@@ -66,11 +66,11 @@ func (m *runner) recovery(ctx context.Context) (rows []Recovery, err error) {
 	return rows, err
 }
 
-const reloadPatience = 2 * time.Minute
+const reloadTimeout = 2 * time.Minute
 
 // reload starts the broker with its log. It returns the time until all jobs are there, and kills the broker.
 func (b *broker) reload(ctx context.Context, jobs int) (time.Duration, error) {
-	ctx, cancel := context.WithTimeout(ctx, reloadPatience)
+	ctx, cancel := context.WithTimeout(ctx, reloadTimeout)
 	defer cancel()
 	defer b.kill()
 	if err := b.launch(ctx); err != nil {

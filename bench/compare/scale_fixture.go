@@ -1,7 +1,6 @@
 package compare
 
 import (
-	"bufio"
 	"context"
 	"fmt"
 	"net"
@@ -10,8 +9,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/disqo/disqo/bench"
-	"github.com/disqo/disqo/server/resp"
+	"github.com/disqo/disqo/server/resp/respconn"
+	"github.com/disqo/disqo/server/tests/process"
 )
 
 // fixture is a broker of some Size.
@@ -24,10 +23,10 @@ type fixture struct {
 }
 
 const (
-	scalePatience = 2 * time.Minute // for the replies to one pipeline
-	pipelineMax   = 256             // repetitions of a script in one pipeline
-	samples       = 7               // of a command; the first ones say how many runs fit into a sample
-	idleSamples   = 300             // a sample of the idle node is as long as so many others
+	pipelineTimeout = 2 * time.Minute // for the replies to one pipeline
+	pipelineMax     = 256             // repetitions of a script in one pipeline
+	samples         = 7               // of a command; the first ones say how many runs fit into a sample
+	idleSamples     = 300             // a sample of the idle node is as long as so many others
 )
 
 func newFixture(ctx context.Context, o *ScaleOptions, size Size) (*fixture, error) {
@@ -90,28 +89,29 @@ func (f *fixture) addClients(ctx context.Context, size Size) error {
 	for range size[Clients] {
 		c, err := f.connect(ctx, "", 0)
 		if err == nil {
-			_, err = c.Write(resp.AppendCommand(nil, "GETJOB", "FROM", "empty"))
+			c.Append("GETJOB", "FROM", "empty")
+			err = c.Flush()
 		}
 		if err != nil {
 			return err
 		}
 	}
-	ctx, cancel := context.WithTimeout(ctx, scalePatience)
+	ctx, cancel := context.WithTimeout(ctx, pipelineTimeout)
 	defer cancel()
 	return poll(ctx, func() (bool, error) {
-		text, err := bench.Ask(ctx, f.broker.loaded[0], "INFO", "clients")
-		return bench.Field(text, "blocked_clients") == strconv.Itoa(size[Clients]), err
+		text, err := process.Ask(ctx, f.broker.loaded[0], "INFO", "clients")
+		return process.Field(text, "blocked_clients") == strconv.Itoa(size[Clients]), err
 	})
 }
 
 // connect opens a connection, and repeats a script there.
 func (f *fixture) connect(ctx context.Context, script string, times int) (*scripted, error) {
-	nc, err := (&net.Dialer{Timeout: scalePatience}).DialContext(ctx, "tcp", f.broker.loaded[0])
+	nc, err := respconn.Dial(ctx, f.broker.loaded[0], pipelineTimeout)
 	if err != nil {
 		return nil, err
 	}
 	f.conns = append(f.conns, nc)
-	c := &scripted{nc, bufio.NewReader(nc)}
+	c := &scripted{nc}
 	return c, c.run(script, make([]string, times))
 }
 
@@ -170,27 +170,20 @@ func (f *fixture) idleCost(ctx context.Context, sample time.Duration) (time.Dura
 }
 
 // scripted is a connection that runs scripts; see probe.
-type scripted struct {
-	net.Conn
-	replies *bufio.Reader
-}
+type scripted struct{ *respconn.Conn }
 
 // run repeats a script for each element of ids, which has the job of that repetition. It fails at the first error reply.
 func (c *scripted) run(script string, ids []string) error {
 	commands := strings.Split(script, "; ")
 	for from := 0; from < len(ids) && script != ""; from += pipelineMax {
-		var out []byte
 		batch := ids[from:min(len(ids), from+pipelineMax)]
 		for i, id := range batch {
 			for _, command := range commands {
 				command = strings.ReplaceAll(strings.ReplaceAll(command, "$id", id), "$n", strconv.Itoa(from+i))
-				out = resp.AppendCommand(out, strings.Fields(command)...)
+				c.Append(strings.Fields(command)...)
 			}
 		}
-		if err := c.SetDeadline(time.Now().Add(scalePatience)); err != nil {
-			return err
-		}
-		if _, err := c.Write(out); err != nil {
+		if err := c.Flush(); err != nil {
 			return err
 		}
 		for i := range len(batch) * len(commands) {
@@ -204,11 +197,8 @@ func (c *scripted) run(script string, ids []string) error {
 
 // readReply reads a reply, and stores it if it is a job's ID.
 func (c *scripted) readReply(id *string) error {
-	v, err := resp.ReadReply(c.replies, resp.DefaultReplyLimits())
-	if refused, ok := v.(resp.ErrorReply); ok {
-		return refused
-	}
-	if text, _ := resp.Plain(v).(string); strings.HasPrefix(text, "D-") {
+	v, err := c.Reply()
+	if text, _ := v.(string); strings.HasPrefix(text, "D-") {
 		*id = text
 	}
 	return err

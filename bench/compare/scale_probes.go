@@ -60,6 +60,7 @@ var probes = []probe{
 	{timed: "QLEN backlog CLUSTER"},
 	{timed: "QSTAT fair FULL"},
 	{timed: "QSTAT backlog CLUSTER"},
+	{timed: "MEMORY USAGE backlog"},
 	{timed: "QTIMES backlog"},
 	{timed: "QTIMES backlog CLUSTER"},
 	{timed: "QPEEK backlog 10"},

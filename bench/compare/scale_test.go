@@ -7,7 +7,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/disqo/disqo/server/catalog"
+	"github.com/disqo/disqo/server/command/catalog"
 )
 
 func TestScaleTimesEachCommand(t *testing.T) {
@@ -16,6 +16,7 @@ func TestScaleTimesEachCommand(t *testing.T) {
 		"shutdown": "ends the node", "quit": "ends the connection", "monitor": "takes over the connection",
 		"flushall": "deletes all jobs", "backup": "writes all jobs", "bgrewriteaof": "writes all jobs",
 		"loadjob": "takes a record of Disque's AOF", "sentinel": "has its own port", "readonly": "is always refused",
+		"export": "Transfer times it", "import": "Transfer times it", "qfilledby": "is sent once for each imported list",
 	}
 	timed := map[string]bool{}
 	for _, p := range probes {

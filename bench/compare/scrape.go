@@ -8,7 +8,7 @@ import (
 	"net/http"
 	"time"
 
-	"github.com/disqo/disqo/bench"
+	"github.com/disqo/disqo/server/tests/process"
 )
 
 // scrapeEvery is the time between two requests for metrics. Prometheus usually waits ten times as long.
@@ -18,11 +18,11 @@ const scrapeEvery = time.Second
 func (b *broker) scrape(ctx context.Context) error {
 	var urls []string
 	for _, addr := range b.addrs {
-		text, err := bench.Ask(ctx, addr, "INFO", "server")
+		text, err := process.Ask(ctx, addr, "INFO", "server")
 		if err != nil {
 			return err
 		}
-		url := "http://" + net.JoinHostPort(host, bench.Field(text, "http_port")) + "/metrics"
+		url := "http://" + net.JoinHostPort(host, process.Field(text, "http_port")) + "/metrics"
 		if err := take(ctx, url); err != nil {
 			return err
 		}

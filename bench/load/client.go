@@ -79,7 +79,8 @@ func (c *client) ready() error {
 			break
 		}
 		c.start += used
-		if c.replies--; c.replies == 0 {
+		c.replies--
+		if c.replies == 0 {
 			if err := c.answered(); err != nil {
 				return err
 			}

@@ -2,6 +2,7 @@ package load
 
 import (
 	"bytes"
+	"cmp"
 	"fmt"
 	"strconv"
 
@@ -22,7 +23,7 @@ func newDisque(o *Options, i int) protocol {
 	if o.Queues > 1 {
 		name, wait = fmt.Sprintf("%s.%0*d", o.Queue, queueDigits, 0), []string{"NOHANG"}
 	}
-	add := []string{"ADDJOB", name, string(make([]byte, o.Size)), "0"}
+	add := []string{"ADDJOB", name, cmp.Or(o.Body, string(make([]byte, o.Size))), "0"}
 	if o.Copies > 0 {
 		add = append(add, "REPLICATE", strconv.Itoa(o.Copies))
 	}
@@ -30,7 +31,9 @@ func newDisque(o *Options, i int) protocol {
 		add = append(add, "GROUP", fmt.Sprintf("%0*d", queueDigits, 0))
 	}
 	d.adding.text = resp.AppendCommand(nil, add...)
-	d.adding.number = bytes.IndexByte(d.adding.text, 0)
+	if o.Body == "" {
+		d.adding.number = bytes.IndexByte(d.adding.text, 0)
+	}
 	d.fetching.text = resp.AppendCommand(nil, append(append([]string{"GETJOB"}, wait...), "COUNT", strconv.Itoa(o.Depth), "FROM", name)...)
 	if o.Queues > 1 {
 		d.adding.to = bytes.Index(d.adding.text, []byte(name)) + len(name) - queueDigits
@@ -61,7 +64,8 @@ func (d *disque) added(b []byte) (int, error) {
 func (d *disque) fetch(out []byte) ([]byte, int) {
 	out = d.fetching.append(out, 0, d.queue)
 	// A consumer fetches from the queue with its own number, then from the one `consumers` further, and so on.
-	if d.queue += d.step; d.queue >= d.queues {
+	d.queue += d.step
+	if d.queue >= d.queues {
 		d.queue %= min(d.step, d.queues)
 	}
 	return out, 1

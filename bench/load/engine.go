@@ -63,7 +63,8 @@ func (e *engine) connect(ctx context.Context) error {
 			number -= producers
 		}
 		c.proto = protocols[e.o.Protocol](&e.o, number)
-		if c.out, c.replies = c.proto.greet(nil, c.consumer); c.replies > 0 {
+		c.out, c.replies = c.proto.greet(nil, c.consumer)
+		if c.replies > 0 {
 			c.begin(greeting)
 			if err := c.flush(); err != nil {
 				return err

@@ -73,10 +73,12 @@ func (n *nats) next(b []byte) (m natsMessage, used int, err error) {
 	}
 	last := bytes.LastIndexByte(line, ' ')
 	size, ok := decimal(line[last+1:])
-	if m.status = bytes.HasPrefix(line, []byte("HMSG ")); !ok || size < 0 || !m.status && !bytes.HasPrefix(line, []byte("MSG ")) {
+	m.status = bytes.HasPrefix(line, []byte("HMSG "))
+	if !ok || size < 0 || !m.status && !bytes.HasPrefix(line, []byte("MSG ")) {
 		return m, 0, unexpected(b[at:])
 	}
-	if at += used; len(b) < at+size+2 {
+	at += used
+	if len(b) < at+size+2 {
 		return m, 0, nil
 	}
 	m.replyTo, m.body = line[bytes.LastIndexByte(line[:last], ' ')+1:last], b[at:at+size]
@@ -103,7 +105,8 @@ func (n *nats) fetched(b []byte, take func(id, body []byte) error) (at int, err 
 		if used == 0 {
 			return 0, err
 		}
-		if at += used; !m.status {
+		at += used
+		if !m.status {
 			if err := take(m.replyTo, m.body); err != nil {
 				return 0, err
 			}

@@ -21,6 +21,7 @@ type Options struct {
 	Idle      int           // connections that do nothing, default 0
 	Jobs      int           // jobs in each phase, default 100,000
 	Size      int           // length of a body in bytes, at least 8, default 128
+	Body      string        // of every job, instead of its number and zeros; it overrides Size; only for "disque" in "produce"
 	Depth     int           // number of adds in one write, and of jobs in one fetch and one acknowledgement, default 1; always 1 in "deliver"
 	Backlog   int           // in "both", producers pause while so many jobs are not acknowledged, default 10,000
 	Rate      int           // in "deliver", jobs per second, default 1,000
@@ -54,7 +55,7 @@ func (o *Options) fill(phase string) error {
 	}
 	o.Protocol, o.Queue = cmp.Or(o.Protocol, "disque"), cmp.Or(o.Queue, "bench")
 	o.Producers, o.Consumers = cmp.Or(o.Producers, 16), cmp.Or(o.Consumers, 16)
-	o.Jobs, o.Size, o.Depth = cmp.Or(o.Jobs, 100_000), cmp.Or(o.Size, 128), cmp.Or(o.Depth, 1)
+	o.Jobs, o.Size, o.Depth = cmp.Or(o.Jobs, 100_000), cmp.Or(len(o.Body), o.Size, 128), cmp.Or(o.Depth, 1)
 	o.Backlog, o.Rate, o.Queues = cmp.Or(o.Backlog, 10_000), cmp.Or(o.Rate, 1000), cmp.Or(o.Queues, 1)
 	o.Timeout = cmp.Or(o.Timeout, 30*time.Second)
 	if phase == "deliver" {
@@ -67,6 +68,8 @@ func (o *Options) fill(phase string) error {
 		return fmt.Errorf("load: there is no protocol %q; the protocols are %s", o.Protocol, strings.Join(Protocols, ", "))
 	case o.Queues > 1 && (o.Protocol != "disque" || phase != "produce" && phase != "consume"):
 		return errors.New(`load: more than one queue is for the phases produce and consume by "disque" only`)
+	case o.Body != "" && (o.Protocol != "disque" || phase != "produce"):
+		return errors.New(`load: a fixed body is for the phase produce by "disque" only`)
 	case o.Copies > 0 && !slices.Contains([]string{"disque", "nats", "list"}, o.Protocol):
 		return fmt.Errorf("load: %q has no copies", o.Protocol)
 	case o.Groups > 0 && o.Protocol != "disque":

@@ -115,17 +115,25 @@ func TestGoroutines(t *testing.T) {
 	for _, phase := range Phases {
 		o := Options{Addrs: []string{s.Addr}, Jobs: 2000, Depth: 16, Size: 1000, Rate: 10_000}
 		require.NoError(t, o.fill(phase))
-		p := newGoroutines(servertest.Patience)
+		p := newGoroutines(servertest.Timeout)
 		r, err := measure(context.Background(), o, phase, p)
 		p.close()
 		require.NoError(t, err)
 		require.Equal(t, 2000, r.Jobs)
 	}
 	require.Equal(t, "0", s.Dial(t).Info("jobs", "registered_jobs"))
-	p := newGoroutines(servertest.Patience)
+	p := newGoroutines(servertest.Timeout)
 	defer p.close()
 	o := Options{Addrs: []string{s.Addr}, Jobs: 10, Timeout: 100 * time.Millisecond}
 	require.NoError(t, o.fill("consume"))
 	_, err := measure(context.Background(), o, "consume", p)
 	require.ErrorContains(t, err, "0 came out")
+}
+
+func TestFixedBodyIsSentUnchanged(t *testing.T) {
+	t.Parallel()
+	o := Options{Addrs: []string{"127.0.0.1:1"}, Body: `{"to":"ann"}`}
+	require.NoError(t, o.fill("produce"))
+	require.Contains(t, string(newDisque(&o, 0).add(nil, 7)), "$12\r\n"+o.Body+"\r\n")
+	require.ErrorContains(t, o.fill("both"), "a fixed body")
 }

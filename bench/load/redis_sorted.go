@@ -41,7 +41,8 @@ func (s sorted) fetched(b []byte, take func(id, body []byte) error) (int, error)
 		r.bulk()
 	}
 	member := r.bulk()
-	if r.bulk(); r.ok() {
+	r.bulk()
+	if r.ok() {
 		r.err = take(member, member)
 	}
 	return r.used()

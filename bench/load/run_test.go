@@ -49,7 +49,7 @@ func TestFindsFaults(t *testing.T) {
 	o := load.Options{Addrs: []string{s.Addr}, Jobs: 10, Timeout: 500 * time.Millisecond}
 	_, err := load.Run(context.Background(), o, "consume")
 	require.ErrorContains(t, err, "of 10 jobs 0 were added and 0 came out")
-	o.Timeout = servertest.Patience
+	o.Timeout = servertest.Timeout
 	s.Dial(t).Job("bench", "a stranger's job")
 	_, err = load.Run(context.Background(), o, "both")
 	require.ErrorContains(t, err, "is the queue in use by others?")

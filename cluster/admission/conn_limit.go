@@ -61,7 +61,7 @@ func (l *ConnLimit) Remove(nc net.Conn) bool {
 	return l.remove(nc)
 }
 
-// remove does the work of Remove. The caller holds mu.
+// remove frees the place of a connection, and reports whether it had one. The caller holds mu.
 func (l *ConnLimit) remove(nc net.Conn) bool {
 	host := Host(nc.RemoteAddr())
 	conns := l.hosts[host]
@@ -70,7 +70,8 @@ func (l *ConnLimit) remove(nc net.Conn) bool {
 		return false
 	}
 	l.count--
-	if conns = slices.Delete(conns, i, i+1); len(conns) == 0 {
+	conns = slices.Delete(conns, i, i+1)
+	if len(conns) == 0 {
 		delete(l.hosts, host)
 	} else {
 		l.hosts[host] = conns

@@ -29,7 +29,8 @@ func Hosts(words []string) ([]string, error) {
 		case "::*":
 			host = allIPv6
 		}
-		if optional = optional || host == allIPv6; !optional || Check(host) == nil { // some kernels have no IPv6
+		optional = optional || host == allIPv6
+		if !optional || Check(host) == nil { // some kernels have no IPv6
 			hosts = append(hosts, host)
 		}
 	}

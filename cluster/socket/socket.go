@@ -64,7 +64,8 @@ func (t *transfer) read(fd uintptr) (done bool) {
 func (t *transfer) write(fd uintptr) (done bool) {
 	for t.n < len(t.b) {
 		n, err := WriteOnce(fd, t.b[t.n:])
-		if t.n, t.err = t.n+n, err; n == 0 {
+		t.n, t.err = t.n+n, err
+		if n == 0 {
 			return err != nil
 		}
 	}

@@ -11,6 +11,9 @@ import (
 // then moves the other goroutines to a new thread in the middle of a write. recvfrom and sendto skip the checks that
 // read and write make for files.
 //
+// Compared with syscall.Read and Write, this saves 3 to 5% of the CPU time of a single node (disqo-bench load, without batches). It saves
+// 10% without sysmon.Calm, which has no effect in a build with cgo.
+//
 // The race detector needs the calls of package syscall, to see that a reply comes after its request.
 
 func sysRead(fd int, b []byte) (int, error) {

@@ -9,10 +9,11 @@ import (
 	"strings"
 
 	"github.com/disqo/disqo/bench/compare"
+	"github.com/disqo/disqo/server/tests/sim"
 )
 
 func compareSystems(ctx context.Context, args []string, stdout, stderr io.Writer) error {
-	var o compare.Options
+	o := compare.Options{Commit: sim.Commit()}
 	f := flags("compare", `Starts disqo and other brokers in turns, measures them side by side on this machine, and
 prints what each reached and how many times that disqo reached.
 

@@ -47,7 +47,8 @@ func makeLoad(ctx context.Context, args []string, stdout, stderr io.Writer) erro
 		if err != nil {
 			return err
 		}
-		if results = append(results, r); !*asJSON {
+		results = append(results, r)
+		if !*asJSON {
 			printResult(stdout, r)
 		}
 	}

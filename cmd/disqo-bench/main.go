@@ -18,6 +18,7 @@ import (
 const usage = `Usage: disqo-bench [load] [flags]          measure the throughput of a running broker
        disqo-bench compare [flags]         start brokers, and measure them side by side
        disqo-bench scale [flags]           find the commands that get slower at ten times the size
+       disqo-bench transfer [flags]        measure export and import against pipelined ADDJOB
        disqo-bench page [flags]            write the results of compare into a page
        disqo-bench torture kill [flags]    kill a broker again and again, and look for lost jobs
        disqo-bench torture cluster [flags] partition, kill and freeze nodes of a cluster, and look for lost jobs
@@ -58,6 +59,8 @@ func run(ctx context.Context, args []string, stdout, stderr io.Writer) error {
 		return compareSystems(ctx, args, stdout, stderr)
 	case name == "scale":
 		return measureScaling(ctx, args, stdout, stderr)
+	case name == "transfer":
+		return measureTransfer(ctx, args, stdout, stderr)
 	case name == "page":
 		return makePage(args, stderr)
 	case name == "torture" && len(args) > 0 && args[0] == "kill":

@@ -45,6 +45,7 @@ func TestErrors(t *testing.T) {
 		"no kind of broker":  {"compare", "-server", os.Args[0], "-against", "x"},
 		"Policy is \"soon\"": {"torture", "kill", "--policy", "soon", "--json"},
 		"no fault \"storm\"": {"torture", "cluster", "--faults", "halves,storm", "--json"},
+		"Jobs is 0":          {"transfer", "-jobs", "0"},
 		"Nodes is 2":         {"torture", "cluster", "--probe", "--nodes", "2"},
 		"no such file":       {"torture", "kill", "--server", "/no/such/file", "--dir", t.TempDir()},
 	} {

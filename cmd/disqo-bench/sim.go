@@ -4,12 +4,10 @@ import (
 	"context"
 	"fmt"
 	"io"
-
-	"github.com/disqo/disqo/bench"
 )
 
 func simulate(ctx context.Context, args []string, stdout, stderr io.Writer) error {
-	var o bench.SimOptions
+	var o simOptions
 	f := flags("sim", `Simulates clusters, seed after seed, with every fault there is, until one breaks the promise
 or time is up; see server/tests/sim. It needs no broker and no network.`, stderr)
 	f.Uint64Var(&o.Seed, "seed", 0, "the first seed; 0 for another one each time")
@@ -26,7 +24,7 @@ or time is up; see server/tests/sim. It needs no broker and no network.`, stderr
 	if !*quiet {
 		o.Progress = stderr
 	}
-	r, err := bench.Sim(ctx, o)
+	r, err := runSeeds(ctx, o)
 	if r.Total != nil {
 		fmt.Fprint(stdout, &r)
 	}

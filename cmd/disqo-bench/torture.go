@@ -7,11 +7,11 @@ import (
 	"strings"
 	"time"
 
-	"github.com/disqo/disqo/bench"
+	"github.com/disqo/disqo/bench/torture"
 )
 
 func tortureKill(ctx context.Context, args []string, stdout, stderr io.Writer) error {
-	var o bench.KillOptions
+	var o torture.KillOptions
 	f := flags("torture kill", `Starts a broker with a log, loads it, kills it (SIGKILL) at a random moment and starts it
 again, over and over, and drains it at the end. Fails if an acknowledged job was lost, came
 back, came twice though at most once was asked for, or was never sent.`, stderr)
@@ -29,18 +29,19 @@ back, came twice though at most once was asked for, or was never sent.`, stderr)
 	if err := parse(f, args); err != nil {
 		return err
 	}
-	if o.Seed = *seed; o.Seed == 0 {
+	o.Seed = *seed
+	if o.Seed == 0 {
 		o.Seed = uint64(time.Now().UnixNano())
 	}
 	if !*quiet {
 		o.Progress = stderr
 	}
-	r, err := bench.Kill(ctx, o)
+	r, err := torture.Kill(ctx, o)
 	return report(stdout, &r, *asJSON, err)
 }
 
 func tortureCluster(ctx context.Context, args []string, stdout, stderr io.Writer) error {
-	var o bench.ClusterOptions
+	var o torture.ClusterOptions
 	f := flags("torture cluster", `Starts a cluster in network namespaces (root, Linux, the ip command), loads it, strikes and
 heals it by turns, leaves it in calm, drains it, and judges; one such run for each fault.
 With the fault replace, nodes are killed for good, and new ones join until none of the first
@@ -51,9 +52,9 @@ backlog use only nodes that the fault does not hit. ">" means that a round ended
 Fails if a job was lost or unexpected, if one came twice though there was no fault, if nodes
 still hold jobs after the drain, or if too little was added for the run to show anything.`, stderr)
 	f.StringVar(&o.Server, "server", "./disqo", "the broker's binary")
-	directives := f.String("directives", bench.ClusterDirectives, "arguments of each node besides --bind, --port and --dir")
+	directives := f.String("directives", torture.ClusterDirectives, "arguments of each node besides --bind, --port and --dir")
 	f.StringVar(&o.Dir, "dir", "", "directory for temporary files (default: the system's)")
-	faults := f.String("faults", "", "faults to inject, separated by commas: "+strings.Join(bench.ClusterFaults, ", ")+", none; default all but none")
+	faults := f.String("faults", "", "faults to inject, separated by commas: "+strings.Join(torture.ClusterFaults, ", ")+", none; default all but none")
 	f.IntVar(&o.Nodes, "nodes", 0, "nodes of the cluster; default 5, or 3 for a probe")
 	f.IntVar(&o.Rounds, "rounds", 5, "faults in a run; with replace there are as many as nodes")
 	f.DurationVar(&o.FaultTime, "fault-time", 10*time.Second, "how long a fault lasts")
@@ -71,10 +72,12 @@ still hold jobs after the drain, or if too little was added for the run to show 
 	if err := parse(f, args); err != nil {
 		return err
 	}
-	if o.Seed = *seed; o.Seed == 0 {
+	o.Seed = *seed
+	if o.Seed == 0 {
 		o.Seed = uint64(time.Now().UnixNano())
 	}
-	if o.Directives = strings.Fields(*directives); o.Directives == nil {
+	o.Directives = strings.Fields(*directives)
+	if o.Directives == nil {
 		o.Directives = []string{}
 	}
 	if *faults != "" {
@@ -84,10 +87,10 @@ still hold jobs after the drain, or if too little was added for the run to show 
 		o.Progress = stderr
 	}
 	if *probe {
-		r, err := bench.ClusterProbe(ctx, o)
+		r, err := torture.ClusterProbe(ctx, o)
 		return report(stdout, &r, *asJSON, err)
 	}
-	r, err := bench.Cluster(ctx, o)
+	r, err := torture.Cluster(ctx, o)
 	return report(stdout, &r, *asJSON, err)
 }
 

@@ -64,7 +64,8 @@ func (c *result) batch(b *aof.Batch, p printer) (err error) {
 	for rec := range b.Records {
 		r, wrong := record.Parse(rec)
 		if wrong != nil {
-			if c.unreadable++; c.firstError == nil {
+			c.unreadable++
+			if c.firstError == nil {
 				c.firstError = fmt.Errorf("a record of the batch at %d:%d: %w", b.Segment, b.Offset, wrong)
 			}
 		} else {
@@ -150,7 +151,8 @@ func (j *jobs) apply(r *record.Record) {
 	case record.KindDel:
 		delete(j.known, r.ID)
 	case record.KindQueue:
-		if j.paused[string(r.Queue)] = store.Pause(r.Pause); r.Pause == 0 {
+		j.paused[string(r.Queue)] = store.Pause(r.Pause)
+		if r.Pause == 0 {
 			delete(j.paused, string(r.Queue))
 		}
 	case record.KindFlush:

@@ -70,13 +70,16 @@ func dump(out *bufio.Writer, whole bool, b *aof.Batch, r *record.Record, rec []b
 		fmt.Fprintf(out, " %s token=%d", r.ID, r.Token)
 	case record.KindRevision:
 		fmt.Fprintf(out, " %s revision=%d", r.ID, r.Revision)
+	case record.KindHeadStart:
+		fmt.Fprintf(out, " %s head-start=%dns", r.ID, r.HeadStart)
+		if r.Imported {
+			fmt.Fprint(out, " imported")
+		}
 	case record.KindYield:
 		fmt.Fprintf(out, " %s yield=%dns", r.ID, r.Yield.Distance())
 	case record.KindHistory:
 		h := r.History
 		fmt.Fprintf(out, " %s deliveries=%d timeouts=%d nacks=%d deaths=%d kicks=%d", r.ID, h.Deliveries, h.Timeouts, h.Nacks, h.Deaths, h.Kicks)
-	case record.KindJobKind:
-		fmt.Fprintf(out, " %s is=%s", r.ID, r.JobKind)
 	case record.KindScore:
 		fmt.Fprintf(out, " %s score=%v", r.ID, r.Score)
 	case record.KindFailure:
@@ -85,7 +88,8 @@ func dump(out *bufio.Writer, whole bool, b *aof.Batch, r *record.Record, rec []b
 	case record.KindKey:
 		fmt.Fprintf(out, " %s queue=%q key=%q until=%s", r.ID, r.Queue, r.Key, formatTime(r.Until))
 	case record.KindFinished:
-		if fmt.Fprintf(out, " %s", r.ID); r.Finished != nil {
+		fmt.Fprintf(out, " %s", r.ID)
+		if r.Finished != nil {
 			end := &r.Finished.End
 			fmt.Fprintf(out, " queue=%q outcome=%s ended=%s until=%s", r.Queue, end.Fate, formatTime(end.At), formatTime(r.Until))
 			fmt.Fprintf(out, " result=%d %s", len(end.Result), quoteBody(end.Result, whole))

@@ -30,29 +30,31 @@ type line struct {
 	Low   *uint16 `json:"low,omitempty"`
 	High  *uint16 `json:"high,omitempty"`
 	// System is the time of the system's clock at that moment.
-	System   *int64    `json:"system,omitempty"`
-	Paused   *int64    `json:"paused,omitempty"` // when Pause was set
-	Purged   *int64    `json:"purged,omitempty"` // until when jobs were purged
-	Tail     string    `json:"tail,omitempty"`
-	Token    int64     `json:"token,omitempty"`
-	Revision uint64    `json:"revision,omitempty,string"`
-	Yield    int64     `json:"yield,omitempty"` // nanoseconds from the creation of a job to its place
-	Failure  *failure  `json:"failure,omitempty"`
-	History  *history  `json:"history,omitempty"`
-	Is       string    `json:"is,omitempty"`
-	Score    string    `json:"score,omitempty"` // as text, because it may be infinite
-	Key      string    `json:"key,omitempty"`
-	Until    int64     `json:"until,omitempty"` // when the key is free, the burst is refilled, or the finished job is dropped
-	Outcome  string    `json:"outcome,omitempty"`
-	Ended    int64     `json:"ended,omitempty"`
-	Result   *bodyLine `json:"result,omitempty"`
-	Name     string    `json:"name,omitempty"` // of a schedule, or of rules
-	Set      int64     `json:"set,omitempty"`
-	Says     string    `json:"says,omitempty"`
-	Ran      int64     `json:"ran,omitempty"`
-	Runs     uint32    `json:"runs,omitempty"`
-	Does     string    `json:"does,omitempty"`
-	Error    string    `json:"error,omitempty"`
+	System    *int64    `json:"system,omitempty"`
+	Paused    *int64    `json:"paused,omitempty"` // when Pause was set
+	Purged    *int64    `json:"purged,omitempty"` // until when jobs were purged
+	Tail      string    `json:"tail,omitempty"`
+	Token     int64     `json:"token,omitempty"`
+	Revision  uint64    `json:"revision,omitempty,string"`
+	Yield     int64     `json:"yield,omitempty"`     // nanoseconds from the creation of a job to its place
+	HeadStart int64     `json:"headStart,omitempty"` // nanoseconds from the creation time of a job to when it was added
+	Imported  bool      `json:"imported,omitempty"`  // an import has added it then
+	Failure   *failure  `json:"failure,omitempty"`
+	History   *history  `json:"history,omitempty"`
+	Is        string    `json:"is,omitempty"`
+	Score     string    `json:"score,omitempty"` // as text, because it may be infinite
+	Key       string    `json:"key,omitempty"`
+	Until     int64     `json:"until,omitempty"` // when the key is free, the burst is refilled, or the finished job is dropped
+	Outcome   string    `json:"outcome,omitempty"`
+	Ended     int64     `json:"ended,omitempty"`
+	Result    *bodyLine `json:"result,omitempty"`
+	Name      string    `json:"name,omitempty"` // of a schedule, or of rules
+	Set       int64     `json:"set,omitempty"`
+	Says      string    `json:"says,omitempty"`
+	Ran       int64     `json:"ran,omitempty"`
+	Runs      uint32    `json:"runs,omitempty"`
+	Does      string    `json:"does,omitempty"`
+	Error     string    `json:"error,omitempty"`
 	*bodyLine
 }
 
@@ -83,7 +85,7 @@ type attributesLine struct {
 	MaxTries   uint16 `json:"maxTries"`
 	Tries      uint16 `json:"tries"`
 	Base       uint32 `json:"backoffBase"`
-	Most       uint32 `json:"backoffMax"`
+	BackoffMax uint32 `json:"backoffMax"`
 	BackingOff bool   `json:"backingOff"`
 	Generation uint32 `json:"generation"`
 	Reason     string `json:"reason,omitempty"`
@@ -146,6 +148,9 @@ func newLine(b *aof.Batch, r *record.Record, rec []byte, wrong error) *line {
 		l.queue(r.Queue)
 		l.putLine = &putLine{ttl(j), j.Retry, j.Delay, j.Created, j.Expires, j.Repl}
 		l.bodyLine = newBody(j.Body)
+		if !r.JobKindImplied {
+			l.Is = j.Kind.String()
+		}
 	case record.KindQueue:
 		pause := store.Pause(r.Pause).String()
 		l.queue(r.Queue)
@@ -165,12 +170,12 @@ func newLine(b *aof.Batch, r *record.Record, rec []byte, wrong error) *line {
 		l.Token = r.Token
 	case record.KindRevision:
 		l.Revision = r.Revision
+	case record.KindHeadStart:
+		l.HeadStart, l.Imported = r.HeadStart, r.Imported
 	case record.KindYield:
 		l.Yield = r.Yield.Distance()
 	case record.KindHistory:
 		l.History = &history{r.History.Deliveries, r.History.Timeouts, r.History.Nacks, r.History.Deaths, r.History.Kicks}
-	case record.KindJobKind:
-		l.Is = r.JobKind.String()
 	case record.KindScore:
 		l.Score = fmt.Sprint(r.Score)
 	case record.KindFailure:

@@ -8,6 +8,8 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/disqo/disqo/cmd/disqo/exporter"
+	"github.com/disqo/disqo/cmd/disqo/importer"
 	"github.com/disqo/disqo/cmd/disqo/top"
 	"github.com/disqo/disqo/server"
 	"github.com/disqo/disqo/server/config"
@@ -25,10 +27,17 @@ type command struct {
 // commands returns the commands that are the first word on the command line.
 func commands() []command {
 	showTop := func(args []string, stdout, stderr io.Writer) int { return top.Run(args, os.Stdin, stdout, stderr) }
+	importDisque := func(args []string, stdout, stderr io.Writer) int {
+		return importer.ImportDisque(buildInfo(), args, stdout, stderr)
+	}
+	export := func(args []string, stdout, stderr io.Writer) int {
+		return exporter.Export(buildInfo().Version, args, stdout, stderr)
+	}
 	return []command{
 		{name: "top", args: " [host:port] [options]", help: "watch the nodes and queues of a cluster in the terminal", run: showTop},
 		{name: "completion", args: " bash | zsh | fish", help: "print a completion script for a shell", run: completion},
-		{name: "import", args: " [options] URL", help: "import the queues of a running Redis or beanstalkd", run: moveJobs},
+		{name: "export", args: " [options] FILE", help: "save a running cluster to a file", run: export},
+		{name: "import", args: " [options] PATH ... | URL", help: "import an export, backups, or a running Redis or beanstalkd", run: importer.Import},
 		{name: "import-disque", args: " [options] file.aof ...", help: "import jobs from the append-only files of Disque", run: importDisque},
 		{name: "help", args: " [command | option | directive]", help: "explain a command, an option or a directive", run: help},
 		{name: "version", help: "print the version", run: printVersion},
@@ -42,6 +51,8 @@ func optionCommands() []command {
 		{name: "version", short: "-v", help: "print the version", run: printVersion},
 		{name: "healthcheck", help: "ask a running broker whether it is alive", run: healthcheck},
 		{name: "readycheck", help: "ask a running broker whether it is ready for clients", run: readycheck},
+		{name: "stopcheck", help: "ask a running broker whether a node of its cluster may be stopped now", run: stopcheck},
+		{name: "stopwait", help: "repeat --stopcheck until it passes, for up to five minutes", run: stopwait},
 		{name: "configcheck", help: "check that the configuration works for this user on this machine, and print its warnings", run: configcheck},
 	}
 }

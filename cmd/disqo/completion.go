@@ -10,6 +10,8 @@ import (
 	"text/template"
 
 	"github.com/disqo/disqo/cmd/disqo/client"
+	"github.com/disqo/disqo/cmd/disqo/exporter"
+	"github.com/disqo/disqo/cmd/disqo/importer"
 	"github.com/disqo/disqo/cmd/disqo/top"
 	"github.com/disqo/disqo/server/config"
 )
@@ -38,8 +40,9 @@ type script struct {
 	Options    []config.Doc // options that do not start a broker
 	Directives []config.Doc
 	Top        []config.Doc // options of top
-	Move       []config.Doc // options of import
-	Import     []config.Doc // options of import-disque
+	Export     []config.Doc // options of export
+	Import     []config.Doc // options of import
+	Disque     []config.Doc // options of import-disque
 }
 
 // completion prints the completion script of a shell. It returns an exit code.
@@ -70,8 +73,9 @@ func completed() script {
 		Options:    commandDocs(optionCommands()),
 		Directives: config.Directives(),
 		Top:        optionDocs(top.Flags()),
-		Move:       optionDocs(moveFlags(new(moveOptions))),
-		Import:     optionDocs(importFlags(new(importOptions))),
+		Export:     optionDocs(exporter.Flags()),
+		Import:     optionDocs(importer.Flags()),
+		Disque:     optionDocs(importer.DisqueFlags()),
 	}
 }
 

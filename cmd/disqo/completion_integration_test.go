@@ -29,7 +29,7 @@ printf '%s\n' "${COMPREPLY[@]}"`
 	for _, d := range config.Directives() {
 		options = append(options, "--"+d.Name)
 	}
-	options = append(options, "--help", "--version", "--healthcheck", "--readycheck", "--configcheck")
+	options = append(options, "--help", "--version", "--healthcheck", "--readycheck", "--stopcheck", "--stopwait", "--configcheck")
 	for line, want := range map[string][]string{
 		"disqo t":                                {"top"},
 		"disqo --he":                             {"--help", "--healthcheck"},
@@ -44,7 +44,7 @@ printf '%s\n' "${COMPREPLY[@]}"`
 		"disqo --healthcheck --port 1 --loglev":  {"--loglevel"},
 		"disqo --healthcheck --port 1 ":          options,
 		"disqo disqo.conf ":                      options,
-		"disqo ":                                 append(options, "top", "completion", "import", "import-disque", "help", "version"),
+		"disqo ":                                 append(options, "top", "completion", "export", "import", "import-disque", "help", "version"),
 		"disqo disq":                             {""}, // the shell completes a file name
 		"disqo version --p":                      {""},
 		"disqo completion ":                      {"bash", "zsh", "fish"},

@@ -45,5 +45,5 @@ func TestOuterAddressWithoutASecret(t *testing.T) {
 	require.Contains(t, errOut, "warning: command line: advertise-addr: without cluster-secret")
 	s := start(t, dir, "", args...)
 	logged(t, filepath.Join(dir, "log"), `(?s)WARN.*without cluster-secret.*ready for clients`)
-	s.stop(t)
+	require.Zero(t, s.Terminate(t))
 }

@@ -9,6 +9,7 @@ import (
 	"strings"
 	"syscall"
 
+	"github.com/disqo/disqo/aof/errno"
 	"github.com/disqo/disqo/server/config"
 )
 
@@ -92,7 +93,7 @@ func explainStart(dir string, err error) string {
 		return err.Error() + access(path.Path) + adviceDir
 	case denied:
 		return err.Error() + access(path.Path) + advicePath
-	case errors.Is(err, syscall.EROFS):
+	case errno.Is(err, syscall.EROFS):
 		return err.Error() + "; mount it writable, or choose another directory (--dir)"
 	}
 	return err.Error()

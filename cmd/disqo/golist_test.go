@@ -16,8 +16,8 @@ import (
 )
 
 // goList returns packages of this module as `go list` describes them for a system. The fields of P say what is read.
-// args are options and patterns. goarch may be "".
-func goList[P any](t *testing.T, goos, goarch string, args ...string) (all []P) {
+// args are options and patterns. env has variables such as GOOS, separated by spaces.
+func goList[P any](t *testing.T, env string, args ...string) (all []P) {
 	t.Helper()
 	// go test caches results, and does not see what the go list process reads. So all directories are read here,
 	// and a new or changed file makes go test run the test again.
@@ -33,9 +33,9 @@ func goList[P any](t *testing.T, goos, goarch string, args ...string) (all []P) 
 	}
 	cmd := exec.CommandContext(t.Context(), "go", append([]string{"list", "-buildvcs=false", "-tags=torture,integration", "-json=" + strings.Join(fields, ",")}, args...)...)
 	cmd.Dir = "../.."
-	cmd.Env = append(os.Environ(), "GOOS="+goos, "GOARCH="+goarch, "CGO_ENABLED=0")
+	cmd.Env = append(os.Environ(), strings.Fields(env)...)
 	out, err := cmd.Output()
-	require.NoError(t, err, "go list for %s", goos)
+	require.NoError(t, err, "go list with %s", env)
 	for d := json.NewDecoder(strings.NewReader(string(out))); ; {
 		var p P
 		err := d.Decode(&p)

@@ -75,7 +75,7 @@ broker; it exits with 0 if it passes:
 }
 
 // commonDirectives are those that most installations set, in the order of the help text.
-var commonDirectives = []string{"port", "bind", "dir", "appendonly", "maxmemory", "requirepass", "http-port", "join", "cluster-secret"}
+var commonDirectives = []string{"port", "bind", "dir", "profile", "appendonly", "maxmemory", "requirepass", "http-port", "join", "cluster-secret"}
 
 // groupDirectives puts each directive into one section of the help text.
 func groupDirectives() (common, others, ignored []config.Doc) {

@@ -18,7 +18,8 @@ import (
 
 	"github.com/coreos/go-systemd/v22/daemon"
 
-	"github.com/disqo/disqo/aof/goruntime"
+	"github.com/disqo/disqo/aof/errno"
+	"github.com/disqo/disqo/cmd/disqo/sysmon"
 	"github.com/disqo/disqo/server"
 	"github.com/disqo/disqo/server/config"
 )
@@ -28,7 +29,7 @@ var version = "0.5.0"
 
 func main() {
 	if c, _ := findCommand(os.Args[1:]); c == nil {
-		goruntime.CalmMonitor()
+		sysmon.Calm()
 	}
 	os.Exit(run(os.Args[1:], os.Stdout, os.Stderr))
 }
@@ -105,7 +106,7 @@ func serve(set *config.Set, build server.Build, out *output) error {
 		path := cfg.Path(cfg.PidFile)
 		err := os.WriteFile(path, []byte(strconv.Itoa(os.Getpid())+"\n"), 0o644)
 		switch {
-		case errors.Is(err, syscall.ENOSPC), errors.Is(err, syscall.EDQUOT), errors.Is(err, syscall.EAGAIN):
+		case errno.Is(err, syscall.ENOSPC, syscall.EDQUOT, syscall.EAGAIN):
 			// The disk is full; btrfs reports this as EAGAIN. The broker must start, so that consumers can free space.
 			log.Warn("the pidfile could not be written, as the disk is full; the broker runs without it, but free some space", "error", err)
 		case err != nil:

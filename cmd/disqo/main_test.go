@@ -18,12 +18,13 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/disqo/disqo/server/tests/process"
 	"github.com/disqo/disqo/server/tests/servertest"
 )
 
 func TestMain(m *testing.M) { servertest.Main(m) }
 
-const patience = 30 * time.Second
+const testTimeout = 30 * time.Second
 
 // call runs the program in this process. Use it only for command lines that do not start a broker.
 func call(args ...string) (code int, stdout, stderr string) {
@@ -126,38 +127,19 @@ func TestProcs(t *testing.T) {
 	require.Contains(t, procs(), "\r\ngo_maxprocs:"+strconv.Itoa(max(1, most-1))+"\r\n")
 }
 
-// started is a broker with its own working directory and standard input. Its log can go to a file.
-type started struct {
-	cmd    *exec.Cmd
-	stderr *bytes.Buffer
-}
-
 // start runs the program in dir. The test kills it at the end.
-func start(t *testing.T, dir, stdin string, args ...string) *started {
+func start(t *testing.T, dir, stdin string, args ...string) *servertest.Process {
 	t.Helper()
 	return startWith(t, nil, dir, stdin, args...)
 }
 
 // startWith is start with additional environment variables.
-func startWith(t *testing.T, env []string, dir, stdin string, args ...string) *started {
+func startWith(t *testing.T, env []string, dir, stdin string, args ...string) *servertest.Process {
 	t.Helper()
-	s := &started{cmd: exec.Command(servertest.Binary(t), args...), stderr: new(bytes.Buffer)}
-	s.cmd.Dir, s.cmd.Stdin, s.cmd.Stderr, s.cmd.Env = dir, strings.NewReader(stdin), s.stderr, append(os.Environ(), env...)
-	require.NoError(t, s.cmd.Start())
-	t.Cleanup(func() {
-		if s.cmd.ProcessState == nil {
-			_ = s.cmd.Process.Kill()
-			_ = s.cmd.Wait()
-		}
-	})
-	return s
-}
-
-// stop ends the process with SIGTERM. After that, the test can read stderr.
-func (s *started) stop(t *testing.T) {
-	t.Helper()
-	require.NoError(t, s.cmd.Process.Signal(syscall.SIGTERM))
-	require.NoError(t, s.cmd.Wait(), "%s", s.stderr)
+	return servertest.Spawn(t, process.Program{Path: servertest.Binary(t), Args: args, Dir: dir, Start: func(cmd *exec.Cmd) error {
+		cmd.Stdin, cmd.Env = strings.NewReader(stdin), append(os.Environ(), env...)
+		return cmd.Start()
+	}})
 }
 
 // logged waits until the file matches the pattern. It returns the last group of the match.
@@ -172,7 +154,7 @@ func logged(t *testing.T, path, pattern string) (group string) {
 		}
 		group = string(m[len(m)-1])
 		return true
-	}, patience, 5*time.Millisecond, "%s: no %s", path, pattern)
+	}, testTimeout, 5*time.Millisecond, "%s: no %s", path, pattern)
 	return group
 }
 
@@ -192,15 +174,15 @@ func TestConfigFileOfDisque(t *testing.T) {
 		port := logged(t, log, `ready for clients.* addresses=\S*:(\d+)\]`)
 		text, err := os.ReadFile(pid)
 		require.NoError(t, err)
-		require.Equal(t, strconv.Itoa(s.cmd.Process.Pid)+"\n", string(text))
+		require.Equal(t, strconv.Itoa(s.Cmd.Process.Pid)+"\n", string(text))
 
 		c := servertest.Dial(t, "127.0.0.1:"+port)
 		c.Send("PING\r\n\n")
 		require.Equal(t, "+PONG\r\n", c.Raw())
 		require.Equal(t, "+OK\r\n", c.Do("CONFIG", "SET", "cluster-node-timeout", "3000"))
 		require.Equal(t, "+OK\r\n", c.Do("CONFIG", "REWRITE"))
-		s.stop(t)
-		require.Empty(t, s.stderr.String(), "all of it is in the log file")
+		require.Zero(t, s.Terminate(t))
+		require.Empty(t, s.Log(), "all of it is in the log file")
 		require.NoFileExists(t, pid)
 		require.NoError(t, os.Rename(log, log+".old"))
 	}
@@ -218,7 +200,7 @@ func TestConfigFromStandardInput(t *testing.T) {
 	c := servertest.Dial(t, "127.0.0.1:"+logged(t, filepath.Join(dir, "log.txt"), `addresses=\S*:(\d+)\]`))
 	require.Equal(t, "+OK\r\n", c.Do("AUTH", "option wins"))
 	require.Contains(t, c.Do("CONFIG", "REWRITE"), "-ERR The server is running without a config file")
-	s.stop(t)
+	require.Zero(t, s.Terminate(t))
 }
 
 func TestInclude(t *testing.T) {
@@ -231,7 +213,7 @@ func TestInclude(t *testing.T) {
 	c := servertest.Dial(t, "127.0.0.1:"+logged(t, filepath.Join(dir, "log.txt"), `addresses=\S*:(\d+)\]`))
 	require.Contains(t, c.Do("PING"), "-NOAUTH")
 	require.Equal(t, "+OK\r\n", c.Do("AUTH", "s3cret"))
-	s.stop(t)
+	require.Zero(t, s.Terminate(t))
 }
 
 func TestJSONLog(t *testing.T) {
@@ -239,7 +221,7 @@ func TestJSONLog(t *testing.T) {
 	dir := t.TempDir()
 	s := start(t, dir, "", "--port", "any", "--bind", "127.0.0.1", "--logformat", "json", "--logfile", "log.txt")
 	logged(t, filepath.Join(dir, "log.txt"), `ready for clients`)
-	s.stop(t)
+	require.Zero(t, s.Terminate(t))
 	text, err := os.ReadFile(filepath.Join(dir, "log.txt"))
 	require.NoError(t, err)
 	var messages []string

@@ -38,7 +38,7 @@ func TestMaxMemoryOfASmallMachine(t *testing.T) {
 			require.NotContains(t, string(text), "maxmemory")
 			require.NotContains(t, string(text), "client-output")
 		}
-		s.stop(t)
+		require.Zero(t, s.Terminate(t))
 		require.NoError(t, os.Remove(filepath.Join(dir, "log")))
 	}
 }

@@ -11,7 +11,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/disqo/disqo/aof/goruntime"
+	"github.com/disqo/disqo/cmd/disqo/sysmon"
 	"github.com/disqo/disqo/server/tests/servertest"
 )
 
@@ -29,7 +29,7 @@ func TestOnlyTheMonitorHasSlack(t *testing.T) {
 			servertest.Missing(t, "the capability CAP_SYS_NICE")
 		}
 		require.NoError(t, err)
-		if strings.TrimSpace(string(slack)) == strconv.Itoa(int(goruntime.MonitorSlack)) {
+		if strings.TrimSpace(string(slack)) == strconv.Itoa(int(sysmon.Slack)) {
 			calm++
 		}
 	}

@@ -3,7 +3,6 @@ package main
 import (
 	"io"
 	"log/slog"
-	"net"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -13,6 +12,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/disqo/disqo/server/tests/process"
 	"github.com/disqo/disqo/server/tests/servertest"
 )
 
@@ -71,33 +71,26 @@ func TestLogThatCannotBeWritten(t *testing.T) {
 			conf, socket := filepath.Join(dir, "disqo.conf"), filepath.Join(dir, "s")
 			write := func(text string) { require.NoError(t, os.WriteFile(conf, []byte(text+test.conf), 0o600)) }
 			write("timeout 100\n")
-			cmd := exec.Command(servertest.Binary(t), conf, "--port", "0", "--unixsocket", socket, "--dir", dir)
-			if test.stderr != nil {
-				cmd.Stderr = test.stderr(t)
-			}
-			require.NoError(t, cmd.Start())
-			t.Cleanup(func() { _ = cmd.Process.Kill() })
-			servertest.Until(t, "it listens", patience, func() bool {
-				nc, err := net.Dial("unix", socket)
-				return err == nil && nc.Close() == nil
+			p := servertest.Spawn(t, process.Program{
+				Path: servertest.Binary(t), Args: []string{conf, "--port", "0", "--unixsocket", socket, "--dir", dir},
+				Addr: socket, Serves: process.Accepts,
+				Start: func(cmd *exec.Cmd) error {
+					if test.stderr != nil {
+						cmd.Stderr = test.stderr(t)
+					}
+					return cmd.Start()
+				},
 			})
+			require.NoError(t, p.WaitReady(t.Context(), servertest.Timeout))
 
 			c := servertest.Dial(t, socket)
 			require.Equal(t, "+PONG\r\n", c.Do("PING"))
 			write("timeout 200\n")
-			require.NoError(t, cmd.Process.Signal(syscall.SIGHUP))
-			servertest.Until(t, "it reads the configuration again", patience, func() bool {
+			require.NoError(t, p.Cmd.Process.Signal(syscall.SIGHUP))
+			servertest.Until(t, "it reads the configuration again", testTimeout, func() bool {
 				return c.Do("CONFIG", "GET", "timeout") == "*2\r\n$7\r\ntimeout\r\n$3\r\n200\r\n"
 			})
-			require.NoError(t, cmd.Process.Signal(syscall.SIGTERM))
-			exit := make(chan error, 1)
-			go func() { exit <- cmd.Wait() }()
-			select {
-			case err := <-exit:
-				require.NoError(t, err)
-			case <-time.After(patience):
-				require.Fail(t, "SIGTERM does not end it")
-			}
+			require.Zero(t, p.Terminate(t))
 		})
 	}
 }

@@ -42,7 +42,7 @@ func checkTypes(t *testing.T, goos, goarch string) {
 	t.Helper()
 	checked := map[string]*types.Package{"unsafe": types.Unsafe}
 	files := token.NewFileSet()
-	for _, p := range goList[listed](t, goos, goarch, "-deps", "./cmd/...") {
+	for _, p := range goList[listed](t, "CGO_ENABLED=0 GOOS="+goos+" GOARCH="+goarch, "-deps", "./cmd/...") {
 		if p.ImportPath == "unsafe" {
 			continue
 		}

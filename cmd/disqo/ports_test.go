@@ -23,11 +23,11 @@ func TestNoNetworkSocket(t *testing.T) {
 	logged(t, filepath.Join(dir, "log"), `ready for clients`)
 	require.Equal(t, "+PONG\r\n", servertest.Dial(t, filepath.Join(dir, "s")).Do("PING"))
 	if runtime.GOOS == "linux" {
-		require.Empty(t, networkSockets(t, s.cmd.Process.Pid))
+		require.Empty(t, networkSockets(t, s.Cmd.Process.Pid))
 	}
 	code, _, errOut := call(append([]string{"--healthcheck"}, args...)...)
 	require.Equal(t, 0, code, errOut)
-	s.stop(t)
+	require.Zero(t, s.Terminate(t))
 	code, _, errOut = call(append([]string{"--healthcheck"}, args...)...)
 	require.Equal(t, 1, code)
 	require.Contains(t, errOut, filepath.Join(dir, "s"))

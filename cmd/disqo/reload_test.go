@@ -28,7 +28,7 @@ func TestSIGHUP(t *testing.T) {
 	hup := func(wait string) {
 		t.Helper()
 		require.NoError(t, os.Rename(log, log+".1"))
-		require.NoError(t, s.cmd.Process.Signal(syscall.SIGHUP))
+		require.NoError(t, s.Cmd.Process.Signal(syscall.SIGHUP))
 		logged(t, log, wait)
 	}
 	write("timeout 200\ntcp-backlog 7\nuser worker on >pw ~* +@all\n")
@@ -45,7 +45,7 @@ func TestSIGHUP(t *testing.T) {
 	hup(`changed=\[user\]`)
 	worker.Closed()
 	require.Equal(t, "+PONG\r\n", c.Do("PING"))
-	s.stop(t)
+	require.Zero(t, s.Terminate(t))
 }
 
 // --configcheck reports the same errors as the running broker after SIGHUP.
@@ -72,7 +72,7 @@ func TestConfigcheck(t *testing.T) {
 	} {
 		write(text)
 		require.NoError(t, os.Truncate(log, 0))
-		require.NoError(t, s.cmd.Process.Signal(syscall.SIGHUP))
+		require.NoError(t, s.Cmd.Process.Signal(syscall.SIGHUP))
 		line := logged(t, log, `(?m)^.*the configuration was (?:not )?read again.*$`)
 		var entry struct{ Error string }
 		require.NoError(t, json.Unmarshal([]byte(line), &entry))
@@ -89,7 +89,7 @@ func TestConfigcheck(t *testing.T) {
 		require.Equal(t, 1, code, text)
 		require.Equal(t, "disqo: "+entry.Error+"\n", errOut)
 	}
-	s.stop(t)
+	require.Zero(t, s.Terminate(t))
 }
 
 // The broker tells systemd when it starts and when it stops serving clients.
@@ -101,7 +101,7 @@ func TestNotify(t *testing.T) {
 	defer socket.Close()
 	heard := func() string {
 		b := make([]byte, 1024)
-		require.NoError(t, socket.SetReadDeadline(time.Now().Add(patience)))
+		require.NoError(t, socket.SetReadDeadline(time.Now().Add(testTimeout)))
 		n, err := socket.Read(b)
 		require.NoError(t, err)
 		return strings.TrimSpace(string(b[:n]))
@@ -109,7 +109,7 @@ func TestNotify(t *testing.T) {
 	s := startWith(t, []string{"NOTIFY_SOCKET=" + filepath.Join(dir, "notify")}, dir, "", "--port", "any", "--bind", "127.0.0.1", "--cluster-port", "0", "--logfile", "log")
 	require.Equal(t, "READY=1", heard())
 	require.Equal(t, "+PONG\r\n", servertest.Dial(t, logged(t, filepath.Join(dir, "log"), `addresses=\[([0-9.]+:\d+)`)).Do("PING"))
-	require.NoError(t, s.cmd.Process.Signal(syscall.SIGTERM))
+	require.NoError(t, s.Cmd.Process.Signal(syscall.SIGTERM))
 	require.Equal(t, "STOPPING=1", heard())
-	require.NoError(t, s.cmd.Wait())
+	require.Zero(t, s.ExitCode(t))
 }

@@ -14,7 +14,8 @@ import (
 func setProcs(n int) {
 	if n == 0 {
 		allowed := runtime.GOMAXPROCS(0)
-		if n = defaultProcs(allowed, hostCPUs()); n == allowed || os.Getenv("GOMAXPROCS") != "" {
+		n = defaultProcs(allowed, hostCPUs())
+		if n == allowed || os.Getenv("GOMAXPROCS") != "" {
 			return // the runtime goes on following the limit of the container
 		}
 	}
@@ -32,7 +33,7 @@ func hostCPUs() int {
 	return max(runtime.NumCPU(), bytes.Count(stat, []byte("\ncpu")))
 }
 
-// reportCgo logs if this program was built with cgo, in which goruntime.CalmMonitor has no effect.
+// reportCgo logs if this program was built with cgo, in which sysmon.Calm has no effect.
 func reportCgo(log *slog.Logger) {
 	info, ok := debug.ReadBuildInfo()
 	if ok && runtime.GOOS == "linux" && slices.Contains(info.Settings, debug.BuildSetting{Key: "CGO_ENABLED", Value: "1"}) {

@@ -20,6 +20,8 @@ metadata:
 data:
   disqo.conf: |
     include secret.conf
+    # Recommended for a new cluster: see docs/reference/configuration.md.
+    #profile production
     dir /data
     port 7711
     http-port 8711
@@ -28,6 +30,8 @@ data:
     appendonly yes
     appendfsync everysec
     maxmemory 1gb
+    # For some seconds after a pod is told to go, it is still sent new clients.
+    shutdown-delay 5
     shutdown-timeout 10
     # All addresses of the headless Service, asked for until all nodes are found.
     join disqo-nodes
@@ -108,7 +112,7 @@ spec:
             matchLabels: {app: disqo}
       automountServiceAccountToken: false
       enableServiceLinks: false
-      terminationGracePeriodSeconds: 30 # preStop, and twice shutdown-timeout
+      terminationGracePeriodSeconds: 360 # five minutes of preStop, shutdown-delay, and twice shutdown-timeout
       securityContext:
         runAsNonRoot: true
         runAsUser: 65532
@@ -140,17 +144,17 @@ spec:
             periodSeconds: 10
             timeoutSeconds: 5
             failureThreshold: 6
+            terminationGracePeriodSeconds: 30 # a node that hangs cannot pass preStop
           readinessProbe:
             httpGet: {path: /readyz, port: http}
             periodSeconds: 5
             timeoutSeconds: 5
             failureThreshold: 2
-          # For some seconds after a pod is told to go, it is still sent new clients. It
-          # serves them until that is over. Before Kubernetes 1.30 leave this out, and put
-          # "shutdown-delay 5" into disqo.conf.
+          # The pod stops when the cluster can do without it. This is not a readiness probe,
+          # because one dead node would then make all pods unready.
           lifecycle:
             preStop:
-              sleep: {seconds: 5}
+              exec: {command: ["/disqo", "--stopwait", "/etc/disqo/disqo.conf"]}
           resources:
             requests: {cpu: 500m, memory: 1536Mi} # 1.25 times maxmemory and 256 MiB
             limits: {memory: 1792Mi}

@@ -50,7 +50,7 @@ func TestRules(t *testing.T) {
 			"+zrem +zremrangebyrank +zremrangebyscore +zpopmin +zpopmax +bzpopmin +bzpopmax +zmpop +bzmpop " +
 			"+subscribe +unsubscribe +psubscribe +punsubscribe"},
 		{"+addjob", "off -@all +addjob"},
-		{"+addjob +lpush +rpush +lpushx +rpushx +linsert +zadd +zincrby +publish", "off -@all +@produce"},
+		{"+addjob +lpush +rpush +lpushx +rpushx +import +qfilledby +linsert +zadd +zincrby +publish", "off -@all +@produce"},
 		{"+GETJOB +ackjob", "off -@all +getjob +ackjob"},
 		{"+cluster|info", "off -@all +cluster|info"},
 		{"+cluster", "off -@all +cluster|info +cluster|nodes +cluster|myid +cluster"},

@@ -4,7 +4,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/disqo/disqo/server/glob"
+	"github.com/disqo/disqo/server/internal/glob"
 )
 
 // channels are the channels that a user may use. Until there is a rule about channels, a user who may use every queue

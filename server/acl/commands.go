@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/disqo/disqo/server/catalog"
+	"github.com/disqo/disqo/server/command/catalog"
 )
 
 // entry is a command, or a "command|subcommand" that needs another right than its command.

@@ -11,7 +11,7 @@ import (
 
 	"github.com/tidwall/match"
 
-	"github.com/disqo/disqo/server/glob"
+	"github.com/disqo/disqo/server/internal/glob"
 )
 
 // Limits for one user.
@@ -188,7 +188,8 @@ func (u *User) changePassword(add bool, h Hash) error {
 	case !add && i < 0:
 		return errors.New("the user has no such password")
 	case !add:
-		if u.hashes = slices.Delete(u.hashes, i, i+1); len(u.hashes) == 0 {
+		u.hashes = slices.Delete(u.hashes, i, i+1)
+		if len(u.hashes) == 0 {
 			u.hashes = nil
 		}
 		return nil

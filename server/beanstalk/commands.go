@@ -3,10 +3,10 @@ package beanstalk
 import (
 	"math"
 
-	"github.com/disqo/disqo/server/catalog"
+	"github.com/disqo/disqo/server/command/catalog"
 	"github.com/disqo/disqo/server/config"
-	"github.com/disqo/disqo/server/route"
 	"github.com/disqo/disqo/server/session"
+	"github.com/disqo/disqo/server/session/route"
 	"github.com/disqo/disqo/store"
 	"github.com/disqo/disqo/store/jobid"
 	"github.com/disqo/disqo/store/wire"
@@ -71,7 +71,8 @@ func (sv *Service) addCommands(commands *session.Commands) {
 	} {
 		cmd := &session.Command{Run: row.run, ActsAs: row.actsAs, Repeatable: row.flags&writes != 0}
 		cmd.Command = &catalog.Command{Name: string(commandNames[row.verb]), Arity: row.arity, Flags: row.flags, Keys: row.tubes}
-		switch cmd.Lists = route.UsesLists; row.verb {
+		cmd.Lists = route.UsesLists
+		switch row.verb {
 		case put:
 			cmd.Lists, cmd.Repeatable = route.PushesToList, false // its mark makes it safe to repeat
 		case kick:
@@ -83,7 +84,7 @@ func (sv *Service) addCommands(commands *session.Commands) {
 		}
 		commands.AddTranslated(cmd)
 	}
-	commands.Parts[censusPart] = session.Part{Run: sv.answerCensus, Arity: 3}
+	commands.Parts[totalsPart] = session.Part{Run: sv.answerTotals, Arity: 3}
 	commands.Parts[consumerPart] = session.Part{Run: answerConsumer, Arity: 2}
 }
 

@@ -49,7 +49,8 @@ func (c *Conn) Next(input []byte) Step {
 	if r.body != nil {
 		c.produces.Store(true)
 	}
-	if c.words, c.digits = c.words[:0], c.digits[:0]; r.refusal != "" {
+	c.words, c.digits = c.words[:0], c.digits[:0]
+	if r.refusal != "" {
 		c.answer("%s", r.refusal)
 	} else {
 		c.translate(&r)
@@ -68,7 +69,7 @@ func (c *Conn) translate(r *request) {
 	switch n := r.numbers[:]; r.verb {
 	case put:
 		if c.s.Node.Self.Leaving() {
-			c.s.SendAway()
+			c.s.Consumer.SendAway()
 			c.answer(draining)
 		} else {
 			c.command(put, c.used, n[:3]...)
@@ -80,7 +81,7 @@ func (c *Conn) translate(r *request) {
 		}
 		c.works.Store(true)
 		c.command(reserve, c.consumer, n[0])
-		c.words = append(c.words, c.watched...)
+		c.appendWatched()
 	case peek, statsJob, reserveJob, deleteJob, touch, kickJob, release, bury:
 		c.command(r.verb, c.consumer, n[:len(syntax[r.verb].fields)]...)
 	case peekReady, peekDelayed, peekBuried:
@@ -106,6 +107,20 @@ func (c *Conn) translate(r *request) {
 		c.ignore(r.tube)
 	case listTubesWatched:
 		c.s.Answer(yamlList(c.watched))
+	}
+}
+
+// appendWatched adds the tubes of a reserve to c.words. Every connection watches the default tube without asking for it, so that
+// one is left out if the user may not access it and watches another.
+func (c *Conn) appendWatched() {
+	from := len(c.words)
+	c.words = append(c.words, c.watched...)
+	u := c.s.Access.Refresh(c.s.Config.Get())
+	if len(c.watched) == 1 || u == nil || u.Queue(defaultTube) {
+		return
+	}
+	if i, watches := c.places[defaultTube]; watches {
+		c.words = slices.Delete(c.words, from+i, from+i+1)
 	}
 }
 

@@ -12,5 +12,5 @@
 //	replies.go       their replies become bytes
 //	resume.go        a worker goes on over another connection
 //	reservations.go  DEADLINE_SOON
-//	service.go       what a node counts; census.go adds that up for the cluster
+//	service.go       what a node counts; totals.go adds that up for the cluster
 package beanstalk

@@ -4,8 +4,9 @@ import (
 	"cmp"
 	"strconv"
 
-	"github.com/disqo/disqo/server/arg"
 	"github.com/disqo/disqo/server/command/newjob"
+	"github.com/disqo/disqo/server/internal/arg"
+	"github.com/disqo/disqo/server/node/ownercall"
 	"github.com/disqo/disqo/server/node/queueing"
 	"github.com/disqo/disqo/server/session"
 	"github.com/disqo/disqo/store"
@@ -50,17 +51,43 @@ func runReserve(s *session.Session, args [][]byte) {
 // look calls see with the job that a command names, under the lock of its shard. Otherwise it replies that there is none.
 func look(s *session.Session, args [][]byte, see func(store.Status)) (found bool) {
 	s.Node.Queues.Look(jobIn(args), func(st store.Status) {
-		if found = maySee(s, st.Queue); found {
+		found = maySee(s, st.Queue)
+		if found {
 			see(st)
 		}
 	})
 	if !found {
-		s.Reply.BulkString(notFound)
+		replyNotFound(s, args)
 	}
 	return found
 }
 
-func maySee(s *session.Session, queue string) bool { return isTube(queue) && s.User().Queue(queue) }
+// replyNotFound replies that a command has not found its job, unless that may only be out of reach.
+func replyNotFound(s *session.Session, args [][]byte) {
+	if err := checkReach(s, args); err != nil {
+		s.Fail(err)
+	} else {
+		s.Reply.BulkString(notFound)
+	}
+}
+
+// checkReach returns an error if the leader does not know a job, and so many nodes are missing that they may have all its copies.
+func checkReach(s *session.Session, args [][]byte) error {
+	if s.Node.OwnerCalls.Missing() < s.Node.Queues.PromisedCopies() {
+		return nil
+	}
+	err := ownercall.ErrOwnerSilent
+	s.Node.Queues.Look(jobIn(args), func(st store.Status) {
+		if maySee(s, st.Queue) {
+			err = nil
+		}
+	})
+	return err
+}
+
+func maySee(s *session.Session, queue string) bool {
+	return isTube(queue) && s.Access.User().Queue(queue)
+}
 
 // runReserveJob also resumes a reservation whose connection is lost, or which an earlier attempt of the same command has made.
 func runReserveJob(s *session.Session, args [][]byte) {
@@ -89,6 +116,9 @@ func runReserveJob(s *session.Session, args [][]byte) {
 
 // replyChange replies to a command that renews or ends a reservation. ttr is in seconds, and 0 unless it renews one.
 func replyChange(s *session.Session, args [][]byte, word string, ttr uint32, done bool, err error) {
+	if err == nil && !done {
+		err = checkReach(s, args)
+	}
 	if err != nil {
 		s.Fail(err)
 		return
@@ -163,9 +193,9 @@ func runKickJob(s *session.Session, args [][]byte) {
 	case err != nil:
 		s.Fail(err)
 	case done:
-		s.Reply.BulkString("KICKED")
+		s.ReplyKicked(1, func() { s.Reply.BulkString("KICKED") })
 	default:
-		s.Reply.BulkString(notFound)
+		replyNotFound(s, args)
 	}
 }
 
@@ -181,7 +211,7 @@ func runKick(s *session.Session, args [][]byte) {
 		s.Fail(err)
 		return
 	}
-	s.Reply.BulkString("KICKED " + strconv.Itoa(done))
+	s.ReplyKicked(done, func() { s.Reply.BulkString("KICKED " + strconv.Itoa(done)) })
 }
 
 func runPeek(s *session.Session, args [][]byte) {
@@ -205,7 +235,7 @@ func replyFound(s *session.Session, j *store.Job) {
 }
 
 func (sv *Service) runPauseTube(s *session.Session, args [][]byte) {
-	if _, ok := takeCensus(s, args[1]); !ok {
+	if _, ok := collectTotals(s, args[1]); !ok {
 		return
 	}
 	err := s.Node.Queues.PauseFor(args[1], uint32(numberIn(args[2])), &s.Logged)

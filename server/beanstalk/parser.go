@@ -132,11 +132,13 @@ func (p *parser) next(input []byte, maxBody int64) (r request, at Progress) {
 		at.Partial = len(input) > 0
 		return r, at
 	}
-	if at.Used = end + len(crlf); p.skipLine || at.Used > lineMax {
+	at.Used = end + len(crlf)
+	if p.skipLine || at.Used > lineMax {
 		p.skipLine = false
 		return request{verb: numVerbs, refusal: badFormat}, at
 	}
-	if r.parseLine(input[:end]); r.verb != put {
+	r.parseLine(input[:end])
+	if r.verb != put {
 		return r, at
 	}
 	size := int64(r.numbers[3])
@@ -173,7 +175,8 @@ func (p *parser) skip(input []byte, from int) (request, Progress) {
 
 // parseLine fills an empty request.
 func (r *request) parseLine(line []byte) {
-	if r.verb, r.refusal = numVerbs, badFormat; bytes.IndexByte(line, 0) >= 0 {
+	r.verb, r.refusal = numVerbs, badFormat
+	if bytes.IndexByte(line, 0) >= 0 {
 		return
 	}
 	found, length := numVerbs, 0
@@ -226,7 +229,8 @@ func cutLoose(f field, n *uint64, text []byte) (rest []byte, ok bool) {
 		text = bytes.TrimPrefix(text, []byte("+"))
 	}
 	value, rest, ok := cutDigits(text)
-	if *n = uint64(uint32(value)); negative {
+	*n = uint64(uint32(value))
+	if negative {
 		*n = uint64(-uint32(value))
 	}
 	if f == looseTimeout {

@@ -38,10 +38,12 @@ func parseAll(t *testing.T, input string, size int) string {
 	for piece := range slices.Chunk([]byte(input), size) {
 		for unread = append(unread, piece...); ; {
 			r, at := p.next(unread, testBodyMax)
-			if unread, partial = unread[at.Used:], at.Partial; at.Used == 0 || partial {
+			unread, partial = unread[at.Used:], at.Partial
+			if at.Used == 0 || partial {
 				break
 			}
-			if requests = append(requests, describe(r)); r.verb == quit {
+			requests = append(requests, describe(r))
+			if r.verb == quit {
 				return strings.Join(requests, "|")
 			}
 		}

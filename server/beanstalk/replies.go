@@ -24,7 +24,7 @@ const (
 // outputKeep is the most memory that a connection keeps for its next replies, in bytes.
 const outputKeep = 16 << 10
 
-// TakeReplies returns the replies that are ready. They are valid until the next call. keep is as in session.Session.Sent.
+// TakeReplies returns the replies that are ready. They are valid until the next call. keep is as in output.Buffer.Sent.
 //
 // The session has them in RESP, where each type stands for a kind of reply:
 //
@@ -33,11 +33,12 @@ const outputKeep = 16 << 10
 //	array          the job of a reserve, as in GETJOB; null if there is none
 //	error          a refusal
 func (c *Conn) TakeReplies(keep int) []byte {
-	ready, out := c.s.Ready(), c.output[:0]
+	ready, out := c.s.Out.Ready(), c.output[:0]
 	for rest := ready; len(rest) > 0; out = append(out, crlf...) {
 		kind, n, after, _ := resp.CutHead(rest)
 		line := rest[1 : len(rest)-len(after)-len(crlf)]
-		switch rest = after; {
+		rest = after
+		switch {
 		case kind == '$':
 			out, rest = append(out, rest[:n]...), rest[n+len(crlf):]
 		case kind == '+':
@@ -55,7 +56,8 @@ func (c *Conn) TakeReplies(keep int) []byte {
 	}
 	c.s.Translated(len(ready), keep)
 	clear(c.words) // a body would keep the input from being freed
-	if c.output = out; cap(out) > min(keep, outputKeep) {
+	c.output = out
+	if cap(out) > min(keep, outputKeep) {
 		c.output = nil
 	}
 	return out

@@ -62,7 +62,8 @@ func (r *reservations) dropEnded(now int64) {
 
 // firstEnd returns when the next lease ends, or 0 if there is none.
 func (r *reservations) firstEnd(now int64) int64 {
-	if r.dropEnded(now); r.Len() == 0 {
+	r.dropEnded(now)
+	if r.Len() == 0 {
 		return 0
 	}
 	return r.leases[0].end
@@ -105,19 +106,22 @@ func (c *Conn) mayEndWait() bool {
 	return c.s.Waits() && len(c.s.Reply.B) == 0 && c.s.Client.Unblock.Load() == 0
 }
 
-// Settle is session.Session.Settle. It also ends a wait if a lease is about to end, or the client has closed its side.
+// Settle completes the commands whose wait is over, and reports whether the connection can go on. It also ends a wait if a lease
+// is about to end, or the client has closed its side.
 func (c *Conn) Settle(halfClosed bool) (progress bool) {
-	if progress = c.s.Settle(); !c.mayEndWait() {
+	progress = c.s.Settle()
+	if !c.mayEndWait() {
 		return progress
 	}
-	if c.reservations.warns = c.deadlineIsSoon(); !c.reservations.warns && !halfClosed {
+	c.reservations.warns = c.deadlineIsSoon()
+	if !c.reservations.warns && !halfClosed {
 		return progress
 	}
 	c.s.Client.Unblock.Store(broker.UnblockTimeout)
 	return c.s.Settle() || progress
 }
 
-// Due is session.Session.Due.
+// Due returns when Settle must be called next, in time for DEADLINE_SOON. It is in milliseconds of the node's clock; 0: never.
 func (c *Conn) Due() int64 {
 	due := c.s.Due()
 	if !c.mayEndWait() || !c.HasReserved() {

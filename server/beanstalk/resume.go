@@ -4,7 +4,6 @@ import (
 	"strconv"
 
 	"github.com/disqo/disqo/server/node/consumers"
-	"github.com/disqo/disqo/server/node/peers"
 	"github.com/disqo/disqo/server/session"
 	"github.com/disqo/disqo/store"
 	"github.com/disqo/disqo/store/nodeset"
@@ -53,7 +52,7 @@ func isLost(s *session.Session, c wire.Consumer) bool {
 	case c.IsAt(p.Self.StartID):
 		return isLostHere(s, c)
 	}
-	for node := range peers.Working(p.View()).Each {
+	for node := range p.View().Responsive().Each {
 		if c.IsAt(p.Link(node).Boot) {
 			ids := p.Names(nodeset.Of(node))
 			reply := session.AskPeers(s.Broker, ids, consumerPart, strconv.FormatUint(uint64(c), 10))[ids[0]]

@@ -53,7 +53,7 @@ func (sv *Service) Connect(s *session.Session) *Conn {
 	defer sv.mu.Unlock()
 	sv.conns[c] = struct{}{}
 	sv.connections++
-	c.consumer = strconv.AppendUint(nil, uint64(s.Consumer()), 10)
+	c.consumer = strconv.AppendUint(nil, uint64(s.Consumer.Name()), 10)
 	return c
 }
 

@@ -41,7 +41,7 @@ func runStatsJob(s *session.Session, args [][]byte) {
 // secondsLeft rounds down. Some of the current millisecond has always passed.
 func secondsLeft(ms int64) int64 { return (ms - 1) / 1000 }
 
-func (y *yaml) addJobs(c *census) {
+func (y *yaml) addJobs(c *totals) {
 	y.add("current-jobs-urgent", c.Urgent)
 	y.add("current-jobs-ready", c.Ready)
 	y.add("current-jobs-reserved", c.Reserved)
@@ -50,7 +50,7 @@ func (y *yaml) addJobs(c *census) {
 }
 
 func runStatsTube(s *session.Session, args [][]byte) {
-	c, ok := takeCensus(s, args[1])
+	c, ok := collectTotals(s, args[1])
 	if !ok {
 		return
 	}
@@ -70,7 +70,7 @@ func runStatsTube(s *session.Session, args [][]byte) {
 }
 
 func runListTubes(s *session.Session, _ [][]byte) {
-	if c, ok := takeCensus(s, nil); ok {
+	if c, ok := collectTotals(s, nil); ok {
 		if i := slices.Index(c.Tubes, defaultTube); i > 0 {
 			c.Tubes = slices.Insert(slices.Delete(c.Tubes, i, i+1), 0, defaultTube)
 		}
@@ -79,7 +79,7 @@ func runListTubes(s *session.Session, _ [][]byte) {
 }
 
 func runStats(s *session.Session, args [][]byte) {
-	c, ok := takeCensus(s, nil)
+	c, ok := collectTotals(s, nil)
 	if !ok {
 		return
 	}

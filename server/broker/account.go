@@ -79,7 +79,7 @@ func (a *Account) Close(who func() []any) {
 	a.mu.Lock()
 	a.frozen = true
 	a.mu.Unlock()
-	held := a.Total()
+	held, borrowed := a.Total(), m.endLoansOf(a)
 	m.total.Add(-held)
 	for p := range Parts {
 		a.sums[p].Add(-a.Part(p))
@@ -90,7 +90,12 @@ func (a *Account) Close(who func() []any) {
 	}
 	m.mu.Unlock()
 	m.changed(a, -held)
-	if a.Evicted() {
+	switch {
+	case !a.Evicted():
+	case borrowed > 0:
+		m.log.Warn("a client is closed, because it has not read a large reply and the memory is needed; "+
+			"read replies sooner, or in parts with LIMIT", append(who(), "bytes", held+borrowed)...)
+	default:
 		m.log.Warn("a client is closed, because all clients together hold more than maxmemory-clients and it holds the most; "+
 			"send smaller batches, read replies sooner, or raise that limit",
 			append(who(), "bytes", held, "mostly", a.largestPart().String(), "maxmemory-clients", m.Limit())...)
@@ -150,7 +155,7 @@ func (a *Account) change(p Part, bytes int64) {
 	a.all.changed(a, delta)
 }
 
-// Admit is Set for memory that the caller can do without. It returns false and changes nothing if memory is tight.
+// Admit counts memory that the caller can do without. It returns false and changes nothing if memory is tight.
 //
 // A part may grow to modest bytes even then, though to no more than a sixteenth of the limit. If necessary, larger clients
 // are evicted for it. So clients that hold much cannot make the node refuse the ordinary commands of others.

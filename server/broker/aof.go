@@ -68,6 +68,7 @@ func (b *Broker) loadLog(ctx context.Context, cfg *config.Config) error {
 	defer cancel()
 	b.Go(func() { b.reportLoading(ctx, cancel) })
 	start := time.Now()
+	b.Node.Rules.Expect(cfg.Queue)
 	loaded, err := b.Node.AOF.Open(ctx, b.logOptions(cfg))
 	if errors.Is(err, context.Canceled) {
 		return ErrStopLoading
@@ -128,7 +129,12 @@ func (b *Broker) reportLoaded(l *persistence.Loaded, cfg *config.Config, took ti
 	}
 	if l.Unfinished > 0 {
 		b.Log.Warn("jobs have expired while the node was down; they are lost unless another node has finished them; "+
+			"disqo import restores them from a backup with a new TTL; "+
 			"to keep such jobs in future, add ONEXPIRE dead to their queue settings (QSET)", "jobs", l.Unfinished)
+	}
+	if l.InExpiredLists > 0 {
+		b.Log.Warn("lists have expired while the node was down, and are deleted unless another node has renewed them; "+
+			"disqo import restores them from a backup", "jobs", l.InExpiredLists)
 	}
 	if l.Doubtful > 0 {
 		b.Log.Warn("at-most-once jobs may have been delivered before the node stopped, and are not queued again; "+
@@ -175,20 +181,6 @@ func (b *Broker) DisableAppendOnly() {
 	if err := b.Config.Update("appendonly", "no"); err != nil {
 		b.Log.Error("switching the append-only file off failed; send CONFIG SET appendonly no, then delete appendonlydir if it is still there",
 			"error", err)
-	}
-}
-
-// logDiskState logs when the disk becomes full, and when it has space again.
-func (b *Broker) logDiskState() {
-	full := b.Node.AOF.Info().Full
-	if (full != nil) == b.diskFull {
-		return
-	}
-	if b.diskFull = full != nil; b.diskFull {
-		b.Log.Error("the disk of the append-only file is full: no job is added until there is space; free some, or let workers finish jobs",
-			"error", full)
-	} else {
-		b.Log.Info("the disk of the append-only file has space again: jobs are added")
 	}
 }
 

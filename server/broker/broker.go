@@ -13,13 +13,15 @@ import (
 
 	"github.com/disqo/disqo/aof"
 	"github.com/disqo/disqo/cluster"
+	"github.com/disqo/disqo/replication/forward"
 	"github.com/disqo/disqo/server/acl"
+	"github.com/disqo/disqo/server/broker/audit"
+	"github.com/disqo/disqo/server/broker/drift"
+	"github.com/disqo/disqo/server/broker/pubsub"
 	"github.com/disqo/disqo/server/config"
-	"github.com/disqo/disqo/server/forward"
 	"github.com/disqo/disqo/server/node"
 	"github.com/disqo/disqo/server/node/ask"
 	"github.com/disqo/disqo/server/node/clock"
-	"github.com/disqo/disqo/server/pubsub"
 	"github.com/disqo/disqo/store"
 )
 
@@ -42,8 +44,8 @@ type Options struct {
 	// Embedded says that the broker runs in the process of another program, whose garbage collector it must not limit.
 	Embedded bool
 
-	// OnGuest is that of node.Options.
-	OnGuest func(*forward.Stream) (wake func())
+	// OnForwarded is that of node.Options.
+	OnForwarded func(*forward.Stream) (wake func())
 	// OnQuestion and ErrorText are those of node.Options.
 	OnQuestion func(*ask.Question) bool
 	ErrorText  func(error) string
@@ -59,10 +61,12 @@ type Broker struct {
 	Node     *node.Node
 	Identity *cluster.Identity
 	Cluster  *cluster.Cluster // set by OpenBus
+	Drift    *drift.Monitor
+	Audit    *audit.Log
 
 	Clients  Clients
 	Waiting  Waiting // requests of HTTP clients that wait for a job, for copies or for the AOF
-	Guests   Waiting // clients of other nodes, whose commands this node runs as the leader
+	Accepted Waiting // clients of other nodes, whose commands this node runs as the leader
 	Workers  Workers
 	Stats    Stats
 	Slowlog  Slowlog
@@ -79,7 +83,7 @@ type Broker struct {
 	waited       waitedQueues
 	warned       warned
 	leader       leaderWatch
-	onGuest      func(*forward.Stream) func()
+	onForwarded  func(*forward.Stream) func()
 	onQuestion   func(*ask.Question) bool
 	errorText    func(error) string
 
@@ -101,7 +105,7 @@ type Broker struct {
 	snapshot       atomic.Bool   // a snapshot is being written, though appendonly is no
 	failed         chan error    // the append-only file has failed
 	logStartFailed chan struct{} // the append-only file could not be switched on
-	diskFull       bool          // as last logged
+	refusals       refusals
 	tasks          sync.WaitGroup
 	pausedTo       atomic.Int64 // the end of CLIENT PAUSE, milliseconds of the node's clock
 	stopping       atomic.Bool
@@ -117,11 +121,13 @@ func New(o Options) (*Broker, error) {
 		Config: o.Config, Log: o.Log, level: o.Level, Build: o.Build, logFS: o.LogFS, clock: o.Clock, scheduledJob: o.ScheduledJob,
 		embedded: o.Embedded, Started: time.Now(), RunID: newRunID(), failed: make(chan error, 1), logStartFailed: make(chan struct{}, 1),
 	}
-	b.onGuest, b.onQuestion, b.errorText = o.OnGuest, o.OnQuestion, o.ErrorText
+	b.onForwarded, b.onQuestion, b.errorText = o.OnForwarded, o.OnQuestion, o.ErrorText
+	b.Drift = drift.NewMonitor(o.Config.Get, o.Log)
+	b.Audit = audit.New(o.Log)
 	b.leader.renew()
 	b.ending, b.endBroker = context.WithCancel(context.Background())
 	b.Sentinel.b = b
-	b.ClientMemory.init(cfg.ClientMemory(), b.ending.Done(), b.Log, &b.Stats.Evicted)
+	b.ClientMemory.init(cfg.LeastClientMemory(), cfg.ClientMemory(), b.ending.Done(), b.Log, &b.Stats.Evicted)
 	var err error
 	if b.Identity, err = cluster.OpenIdentity(cfg.Path(cfg.ClusterConfigFile)); err != nil {
 		return nil, err
@@ -132,7 +138,7 @@ func New(o Options) (*Broker, error) {
 // Around returns a broker for a node that a simulation runs. It has no files, no cluster and no goroutine, so it serves only
 // commands about jobs and lists.
 func Around(n *node.Node, cfg *config.Set, log *slog.Logger) *Broker {
-	b := &Broker{Config: cfg, Log: log, Node: n, Started: time.Now()}
+	b := &Broker{Config: cfg, Log: log, Audit: audit.New(log), Node: n, Started: time.Now()}
 	b.Workers.node = n
 	return b
 }
@@ -142,7 +148,7 @@ func (b *Broker) OpenNode(cfg *config.Config) (err error) {
 	b.Node, err = node.New(node.Options{
 		ID: b.Identity.ID(), MaxMemory: cfg.MaxMemory, MaxQueues: int64(cfg.MaxQueues),
 		NoEviction: cfg.MaxMemoryPolicy == "noeviction", OnFail: b.logFailed, Bus: b.bus(cfg), Clock: b.clock,
-		OnEnd: b.JobEnded, Watched: b.JobWatched, OnLeader: b.noteLeader, OnGuest: b.onGuest, OnQuestion: b.onQuestion,
+		OnEnd: b.JobEnded, Watched: b.JobWatched, OnLeader: b.noteLeader, OnForwarded: b.onForwarded, OnQuestion: b.onQuestion,
 		ErrorText:    b.errorText,
 		ScheduledJob: func(add [][]byte) (*store.Spec, error) { return b.scheduledJob(b, add) },
 		OnScheduleError: func(name string, err error) {
@@ -161,6 +167,8 @@ func (b *Broker) OpenNode(cfg *config.Config) (err error) {
 	b.Node.AOF.SetReclaim(cfg.AutoAOFRewritePercentage, cfg.AutoAOFRewriteMinSize)
 	b.loading.Store(cfg.AppendOnly || cfg.AOFEnqueueJobsOnce)
 	b.Node.Recovery.SetRepair(time.Duration(cfg.ReplaceLostAfter)*time.Second, cfg.ReplaceRate)
+	b.Node.Shards.SetPolicy(cfg.JobPolicy())
+	b.Node.Admission.SetFair(cfg.MaxMemoryFair)
 	b.Node.Queues.SetDefaults(cfg.DefaultReplicate, cfg.DefaultSync)
 	b.Node.Departure.SetLeaving(b.Identity.Leaving())
 	return nil
@@ -225,9 +233,11 @@ func (b *Broker) WriteTimeout() time.Duration {
 
 // Sample updates the statistics that are averages or maximum values. It must be called every SampleEvery.
 func (b *Broker) Sample(now time.Time, calls int64) {
-	b.logDiskState()
+	b.watchRefusals(now)
+	b.ClientMemory.fit(b.freeInMachine())
 	b.pruneWaitedQueues(now)
 	b.Workers.sweep()
+	b.Audit.Tick(now)
 	b.Stats.Rate.sample(now, [3]int64{calls, b.Stats.NetInput.Recent(), b.Stats.NetOutput.Recent()})
 	if used := b.Node.Shards.Used(); used > b.Stats.PeakMemory.Load() {
 		b.Stats.PeakMemory.Store(used)

@@ -20,6 +20,9 @@ type ClientMemory struct {
 	limit   atomic.Int64 // bytes; noLimit if there is none
 	total   atomic.Int64 // of all accounts
 	leaving atomic.Int64 // the part of total that evicted clients have not freed yet
+	lent    atomic.Int64 // of all loans, which are no part of total; see loans.go
+
+	uncollected atomic.Int64 // bytes that were lent since a loan last ran the garbage collector
 
 	respParts, httpParts [Parts]atomic.Int64 // the sums of the accounts, by their protocol
 
@@ -37,25 +40,39 @@ type ClientMemory struct {
 
 	mu        sync.Mutex // taken before Account.mu
 	accounts  map[*Account]struct{}
+	loans     map[*Loan]struct{}
 	gone      chan struct{} // closed when leaving becomes 0
 	evictedAt time.Time
+
+	least, most int64 // the range of limit
 }
 
 // noLimit is so high that no total reaches three quarters of it.
 const noLimit = math.MaxInt64 / 2
 
-func (m *ClientMemory) init(limit int64, stop <-chan struct{}, log *slog.Logger, evicted *Counter) {
+func (m *ClientMemory) init(least, most int64, stop <-chan struct{}, log *slog.Logger, evicted *Counter) {
 	m.stop, m.log, m.evicted, m.started = stop, log, evicted, time.Now()
 	m.turn, m.freed, m.accounts = make(chan struct{}, 1), make(chan struct{}, 1), map[*Account]struct{}{}
-	m.SetLimit(limit)
+	m.loans = map[*Loan]struct{}{}
+	m.setRange(least, most)
 }
 
-// SetLimit sets the limit in bytes; 0 means no limit. Clients are closed at once if they hold more.
-func (m *ClientMemory) SetLimit(bytes int64) {
-	if bytes == 0 || bytes > noLimit {
-		bytes = noLimit
+// setRange sets the bounds of the limit in bytes; 0 means no limit. Clients are closed at once if they hold more than most.
+func (m *ClientMemory) setRange(least, most int64) {
+	if most == 0 || most > noLimit {
+		least, most = noLimit, noLimit
 	}
-	m.limit.Store(bytes)
+	m.mu.Lock()
+	m.least, m.most = least, most
+	m.mu.Unlock()
+	m.fit(most)
+}
+
+// fit moves the limit as near to free bytes as its range allows. Clients are closed at once if they hold more.
+func (m *ClientMemory) fit(free int64) {
+	m.mu.Lock()
+	m.limit.Store(min(max(free, m.least), m.most))
+	m.mu.Unlock()
 	m.evict(nil)
 }
 
@@ -64,6 +81,9 @@ func (m *ClientMemory) Limit() int64 { return m.limit.Load() % noLimit }
 
 // Tight reports whether clients hold so much that connections should keep no spare buffers.
 func (m *ClientMemory) Tight() bool { return m.total.Load() > m.limit.Load()/4*3 }
+
+// Ample reports whether clients hold so little that a reply of the usual size needs no loan, and is not relayed in pieces.
+func (m *ClientMemory) Ample() bool { return m.total.Load() <= m.limit.Load()/4 }
 
 // fits reports whether a transfer of more bytes can begin without a wait.
 func (m *ClientMemory) fits(more int64) bool {
@@ -102,19 +122,24 @@ func (m *ClientMemory) evict(grown *Account) {
 		if a == nil {
 			return
 		}
-		if m.gone == nil {
-			m.gone = make(chan struct{})
-		}
-		a.mu.Lock()
-		a.frozen = true
-		m.leaving.Add(a.Total())
-		a.mu.Unlock()
-		m.evictedAt = time.Now()
-		m.evicted.Add(1)
-		a.evicted.Store(true)
-		close(a.onEvicted)
-		a.disconnect()
+		m.evictAccount(a)
 	}
+}
+
+// evictAccount closes a client that is not evicted yet. The caller holds the lock.
+func (m *ClientMemory) evictAccount(a *Account) {
+	if m.gone == nil {
+		m.gone = make(chan struct{})
+	}
+	a.mu.Lock()
+	a.frozen = true
+	m.leaving.Add(a.Total())
+	a.mu.Unlock()
+	m.evictedAt = time.Now()
+	m.evicted.Add(1)
+	a.evicted.Store(true)
+	close(a.onEvicted)
+	a.disconnect()
 }
 
 // A client that is transferring one job ranks as if it held no more than transferRank bytes, which is a little more than the
@@ -157,5 +182,7 @@ func (m *ClientMemory) Usage() (u ClientUsage) {
 		resp, http := m.respParts[p].Load(), m.httpParts[p].Load()
 		u.Parts[p], u.RESP, u.HTTP = resp+http, u.RESP+resp, u.HTTP+http
 	}
+	lent := m.lent.Load()
+	u.Parts[PartOutput], u.RESP = u.Parts[PartOutput]+lent, u.RESP+lent
 	return u
 }

@@ -15,7 +15,7 @@ const mb = 1 << 20
 // newClientMemory returns a limit of 64 MiB, and a function that adds a client with so many bytes in a MULTI.
 func newClientMemory() (m *ClientMemory, add func(bytes int) *Account) {
 	m = &ClientMemory{}
-	m.init(64*mb, nil, slog.New(slog.DiscardHandler), &Counter{})
+	m.init(64*mb, 64*mb, nil, slog.New(slog.DiscardHandler), &Counter{})
 	return m, func(bytes int) *Account {
 		a := m.Open(false, func() {})
 		a.Set(PartMulti, bytes)
@@ -95,8 +95,23 @@ func TestTransferEvictsIdleClients(t *testing.T) {
 		producer, consumer, began := add(0), add(0), time.Now()
 		require.True(t, producer.AwaitInput(4*mb))
 		consumer.AwaitReply(4 * mb)()
-		require.Equal(t, linePatience+evictionPatience, time.Since(began))
+		require.Equal(t, progressInterval+evictionWait, time.Since(began))
 		require.False(t, producer.Evicted() || consumer.Evicted())
 		require.EqualValues(t, 4, m.evicted.Total())
 	})
+}
+
+func TestLimitFollowsFreeMemory(t *testing.T) {
+	t.Parallel()
+	m, add := newClientMemory()
+	small, large := add(10*mb), add(40*mb)
+	m.setRange(32*mb, 64*mb)
+	for free, want := range map[int64]int64{-1: 32 * mb, 45 * mb: 45 * mb, 100 * mb: 64 * mb} {
+		m.fit(free)
+		require.Equal(t, want, m.Limit())
+	}
+	require.Equal(t, []bool{false, true}, []bool{small.Evicted(), large.Evicted()})
+	m.setRange(0, 0)
+	m.fit(mb)
+	require.Zero(t, m.Limit())
 }

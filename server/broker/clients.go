@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/disqo/disqo/server/acl"
-	"github.com/disqo/disqo/server/pubsub"
+	"github.com/disqo/disqo/server/broker/pubsub"
 )
 
 // Client has the data about a connected client that other goroutines may use, for example for CLIENT LIST. The

@@ -8,13 +8,12 @@ import (
 	"log/slog"
 	"math"
 	"net"
-	"slices"
 	"time"
 
 	"github.com/disqo/disqo/cluster"
 	"github.com/disqo/disqo/cluster/bind"
 	"github.com/disqo/disqo/replication"
-	"github.com/disqo/disqo/server/certs"
+	"github.com/disqo/disqo/server/broker/certs"
 	"github.com/disqo/disqo/server/config"
 	"github.com/disqo/disqo/server/node/peers"
 )
@@ -39,7 +38,8 @@ func (b *Broker) OpenBus(cfg *config.Config) error {
 		Secret: cfg.ClusterSecret, AlsoSecret: cfg.ClusterSecretAlso, Links: links, Name: cfg.ClusterName, Zone: cfg.Zone, Join: cfg.Join,
 		LoopbackOnly: cfg.BusIsLoopbackOnly(), NodeTimeout: b.nodeTimeout, Log: b.Log,
 		OnChange: b.UpdateMembers, OnLink: func(nc net.Conn) { b.Node.Peers.AcceptLink(nc) },
-		Renew: func(stale func(net.Conn) bool) { b.Node.Peers.RenewLinks(stale) },
+		OnStrangerForgotten: func(id string) { b.Node.Peers.ForgetHolder(id) },
+		Renew:               func(stale func(net.Conn) bool) { b.Node.Peers.RenewLinks(stale) },
 	})
 	return err
 }
@@ -68,6 +68,9 @@ func BusPort(cfg *config.Config, clientPort, knownPeers int) (int, error) {
 		return port, nil
 	}
 }
+
+// Unjoined reports whether the node has the directive join, but knows no other node.
+func (b *Broker) Unjoined() bool { return len(b.Config.Get().Join) > 0 && b.Node.Peers.Size() == 1 }
 
 // ErrSecondSecret means that cluster-secret-also is set without cluster-secret.
 var ErrSecondSecret = errors.New("cluster-secret-also is a second secret and encrypts nothing without cluster-secret")
@@ -127,10 +130,10 @@ func (b *Broker) busAddress() (host string, port, busPort int) {
 func (b *Broker) UpdateMembers() {
 	b.membersMu.Lock()
 	defer b.membersMu.Unlock()
-	members := slices.DeleteFunc(b.Cluster.Members(), func(m cluster.Member) bool { return m.Self || m.Handshake })
+	members := b.Cluster.Peers()
 	list := make([]peers.Peer, len(members))
 	for i, m := range members {
-		list[i] = peers.Peer{ID: m.ID, Zone: m.Zone, Failed: m.Failed, Leaving: m.Leaving}
+		list[i] = peers.Peer{ID: m.ID, Zone: m.Zone, Failed: m.Failed, Leaving: m.Leaving, Replaced: m.Replaced}
 	}
 	b.Node.SetPeers(list)
 }

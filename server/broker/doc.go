@@ -11,8 +11,12 @@
 //	cluster.go              the other nodes
 //	health.go, twin.go      a node that cannot work, or has the id of another one
 //	memory.go               limits of the garbage collector
+//	refusals.go             the state "refuses new jobs", and its lines in the log
 //	client_memory.go, account.go, transfers.go    what clients hold, and maxmemory-clients
+//	loans.go                                      free memory for large replies
 //	waited_queues.go        the limit for queues that have only consumers
 //	returns.go              how long a held job waits that keeps killing its workers
 //	stats.go, slowlog.go, latency.go, monitors.go    statistics and monitoring
+//
+// Package certs has the TLS certificates, pubsub the subscriptions, and drift the settings that must be equal on all nodes.
 package broker

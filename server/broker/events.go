@@ -3,8 +3,8 @@ package broker
 import (
 	"bytes"
 
+	"github.com/disqo/disqo/server/broker/pubsub"
 	"github.com/disqo/disqo/server/node/publish"
-	"github.com/disqo/disqo/server/pubsub"
 	"github.com/disqo/disqo/store"
 	"github.com/disqo/disqo/store/jobid"
 	"github.com/disqo/disqo/store/wire"

@@ -35,8 +35,8 @@ const (
 	// blame its disk.
 	checkEvery = 100 * time.Millisecond
 
-	// A node is sick if a fault has lasted for a third of cluster-node-timeout, but at least for minPatience.
-	minPatience = 2 * time.Second
+	// A node is sick if a fault has lasted for a third of cluster-node-timeout, but at least for minFaultTime.
+	minFaultTime = 2 * time.Second
 
 	// recoveryTime is how long a node stays sick after its fault has ended. Meanwhile its links come back, and it hears
 	// which jobs the others have taken over.
@@ -46,10 +46,15 @@ const (
 // Sickness returns why the node cannot work, or nil if it can.
 func (b *Broker) Sickness() *Sickness {
 	sick := b.sickness.Load()
-	if sick == nil && b.Node.Peers.LacksMajority() { // it cannot wait for the next check
+	switch { // the removal and the majority cannot wait for the next check
+	case sick != nil && sick != removed:
+		return sick
+	case b.Cluster != nil && b.Cluster.Removed():
+		return removed
+	case b.Node.Peers.LacksMajority():
 		return noMajority
 	}
-	return sick
+	return nil
 }
 
 // doctor has the state of the health checks. Only one goroutine at a time uses it.
@@ -89,6 +94,7 @@ func (d *doctor) check() {
 	switch {
 	case fault != nil:
 		d.faultSeen = now
+	case old == removed: // nobody has kept anything for it to learn
 	case old != nil && now.Sub(d.faultSeen) < recoveryTime:
 		next = recovering
 	}
@@ -113,10 +119,12 @@ func (d *doctor) check() {
 // logMajority logs when the node has lost its majority, or has one again.
 func (d *doctor) logMajority() {
 	was := d.minority
-	switch d.minority = d.b.Node.Peers.LacksMajority(); {
+	d.minority = d.b.Node.Peers.LacksMajority()
+	switch {
 	case d.minority == was:
 	case d.minority:
-		d.b.Log.Warn("this node waits for a majority; this is normal just after a start, otherwise start the other nodes or fix the network",
+		d.b.Log.Warn("this node waits for a majority; this is normal just after a start, otherwise start the other nodes or fix the network; "+
+			"if they are lost for good, send CLUSTER RECOVER to one surviving node",
 			"voters", d.b.Node.Peers.Voters())
 		d.b.eachClient((*Client).Wake) // waiting commands end
 	default:
@@ -135,19 +143,19 @@ func (d *doctor) findFault() (fault *Sickness, lasted time.Duration) {
 		return removed, 0
 	}
 	timeout := b.nodeTimeout()
-	patience := max(timeout/3, minPatience)
+	threshold := max(timeout/3, minFaultTime)
 	blocking, background := b.Node.AOF.Stall(&d.stalls, checkEvery)
 	if blocking > 0 {
 		b.Node.Leader.NoteStall(checkEvery.Milliseconds())
 	}
-	if blocking >= patience || background >= max(timeout, patience) {
+	if blocking >= threshold || background >= max(timeout, threshold) {
 		return diskHangs, max(blocking, background)
 	}
-	switch b.Node.Peers.BlockedLinks(patience) {
+	switch b.Node.Peers.BlockedLinks(threshold) {
 	case replication.Inbound:
-		return inboundBlocked, patience
+		return inboundBlocked, threshold
 	case replication.Outbound:
-		return outboundBlocked, patience
+		return outboundBlocked, threshold
 	}
 	return nil, 0
 }
@@ -173,13 +181,13 @@ func (d *doctor) become(next *Sickness, now time.Time, lasted time.Duration) {
 	}
 }
 
-// eachClient calls do for each connection, each HTTP request that waits, and each guest.
+// eachClient calls do for each connection, each HTTP request that waits, and each forwarded session.
 func (b *Broker) eachClient(do func(*Client)) {
 	for _, c := range b.Clients.All() {
 		do(c)
 	}
 	b.Waiting.each(do)
-	b.Guests.each(do)
+	b.Accepted.each(do)
 }
 
 // killIfAwaitsLog closes a connection whose replies wait for the disk. No reply would be true: the commands may still

@@ -41,10 +41,42 @@ func collectorLimit(maxMemory, used, clients, machine int64) int64 {
 	return limit
 }
 
+// uncountedMax is the most that Room sets aside for memory that nothing counts, such as the buffers of the AOF and of links.
+const uncountedMax = 48 << 20
+
+// Room returns what the jobs leave of the memory that an operator plans for the process. It takes no lock.
+func (b *Broker) Room() Room {
+	cfg, used := b.Config.Get(), b.Node.Shards.Used()
+	planned := collectorLimit(cfg.MaxMemoryOrStandard(), used, cfg.ExtraClientMemory(), config.MachineMemory().Bytes)
+	return roomWithin(planned, used)
+}
+
+// freeInMachine returns how many bytes clients can hold besides the jobs before the system may end the process.
+func (b *Broker) freeInMachine() int64 {
+	return roomWithin(collectorLimit(0, 0, 0, config.MachineMemory().Bytes), b.Node.Shards.Used()).Bytes
+}
+
+// transactionCopies is how often EXEC may hold its data: as commands, as jobs, and in the growing buffers of the AOF.
+const transactionCopies = 5
+
+// FitsTransaction reports whether the machine has the memory to execute a MULTI of so many bytes.
+// An operator who sets maxmemory-clients decides that instead.
+func (b *Broker) FitsTransaction(bytes int) bool {
+	needed := transactionCopies * int64(bytes)
+	return needed <= b.ClientMemory.Limit() || !b.Config.Get().MaxMemoryClients.Auto || needed <= b.freeInMachine()
+}
+
+func roomWithin(planned, used int64) Room {
+	uncounted, fragments := min(planned/12, uncountedMax), used/16
+	return Room{Bytes: planned - uncounted - used - fragments, Margin: uncounted / 4}
+}
+
 // MemorySource says where the value of maxmemory comes from.
 func MemorySource(maxMemory int64) string {
-	if d := config.DefaultMaxMemory(); maxMemory == d.Bytes {
-		return d.Source
+	for _, d := range []config.Memory{config.DefaultMaxMemory(), config.UncappedMaxMemory()} {
+		if maxMemory == d.Bytes {
+			return d.Source
+		}
 	}
 	return "the configuration"
 }

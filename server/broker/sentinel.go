@@ -8,7 +8,7 @@ import (
 	"sync/atomic"
 
 	"github.com/disqo/disqo/cluster"
-	"github.com/disqo/disqo/server/verdict"
+	"github.com/disqo/disqo/cluster/verdict"
 )
 
 // Clients of Redis Sentinel ask sentinel-port for the master, and listen there for changes. The master is the leader.

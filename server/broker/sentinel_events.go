@@ -96,7 +96,8 @@ func (s *Sentinel) announcePeers(before map[string]Endpoint, leader cluster.Memb
 		if m.Self || m.SentinelPort == 0 || neverAnswered {
 			continue
 		}
-		if peers[m.ID] = is; is.Address() != was.Address() {
+		peers[m.ID] = is
+		if is.Address() != was.Address() {
 			s.announcePeer("+sentinel", m, leader)
 		}
 		switch {

@@ -10,7 +10,7 @@ import (
 	"github.com/disqo/disqo/aof"
 	"github.com/disqo/disqo/cluster"
 	"github.com/disqo/disqo/server/config"
-	"github.com/disqo/disqo/server/rules"
+	"github.com/disqo/disqo/server/config/rules"
 )
 
 // Apply applies a new configuration to the running broker. It is called before the new configuration is used. If it
@@ -51,13 +51,15 @@ func (b *Broker) Apply(name string, old, new *config.Config) error {
 	}
 	b.Node.AOF.SetReclaim(new.AutoAOFRewritePercentage, new.AutoAOFRewriteMinSize)
 	b.Node.Shards.SetNoEviction(new.MaxMemoryPolicy == "noeviction")
+	b.Node.Admission.SetFair(new.MaxMemoryFair)
 	b.Node.Recovery.SetRepair(time.Duration(new.ReplaceLostAfter)*time.Second, new.ReplaceRate)
 	b.Node.Peers.RequireMajority(new.ClusterRequireMajority)
 	b.Node.Shards.SetMaxQueues(int64(new.MaxQueues))
+	b.Node.Shards.SetPolicy(new.JobPolicy())
 	b.Node.Queues.SetDefaults(new.DefaultReplicate, new.DefaultSync)
+	b.ClientMemory.setRange(new.LeastClientMemory(), new.ClientMemory())
 	if old.MaxMemory != new.MaxMemory || old.ClientMemory() != new.ClientMemory() {
 		b.Node.Shards.SetMaxMemory(new.MaxMemory)
-		b.ClientMemory.SetLimit(new.ClientMemory())
 		b.FitMemory(new, b.Node.Shards.Used())
 	}
 	if b.level != nil {

@@ -6,22 +6,21 @@ import "time"
 // slow them down than to close them: if memory is short, they wait in a line until earlier transfers have ended.
 
 const (
-	// The first client in the line waits as long as transfers move a progressShare of the limit in each linePatience.
+	// The first client in the line waits as long as transfers move a progressShare of the limit in each progressInterval.
 	// Otherwise those that hold the memory are not about to free it, and nobody waits until that changes.
-	linePatience  = time.Second
-	progressShare = 32
+	progressInterval = time.Second
+	progressShare    = 32
 
 	// These limit the whole wait of a client. The size of a reply is unknown, so consumers of small jobs wait too.
 	inputTimeout = 10 * time.Second
 	replyTimeout = 3 * time.Second
 
-	// evictionPatience is how long after an eviction clients wait for its memory.
-	evictionPatience = 100 * time.Millisecond
+	// evictionWait is how long after an eviction clients wait for its memory.
+	evictionWait = 100 * time.Millisecond
 )
 
-// AwaitInput is Set for the input of a large command. If the memory is not there, it waits first. If the memory is still not
-// there, and the client itself would be evicted for it, AwaitInput changes nothing and returns false. The caller must hold no
-// lock.
+// AwaitInput counts the input of a large command. If the memory is not there, it waits first. If the memory is still not there,
+// and the client itself would be evicted for it, AwaitInput changes nothing and returns false. The caller must hold no lock.
 func (a *Account) AwaitInput(bytes int) bool {
 	more := int64(bytes) - a.Part(PartInput)
 	defer a.awaitTurn(more, inputTimeout)()
@@ -85,15 +84,15 @@ func (a *Account) awaitTurn(more int64, timeout time.Duration) (done func()) {
 // awaitRoom is the wait of the first client in the line.
 func (a *Account) awaitRoom(more int64, deadline <-chan time.Time) {
 	m := a.all
-	patience := time.NewTicker(linePatience)
-	defer patience.Stop()
+	recheck := time.NewTicker(progressInterval)
+	defer recheck.Stop()
 	for m.moved.Store(0); !m.fits(more); {
 		if m.stalled.Load() {
 			return
 		}
 		select {
 		case <-m.freed:
-		case <-patience.C:
+		case <-recheck.C:
 			m.stalled.Store(m.moved.Swap(0) < m.limit.Load()/progressShare)
 		case <-deadline:
 			return
@@ -119,16 +118,16 @@ func (m *ClientMemory) wakeLine() {
 // thousands of clients could allocate memory before the first victim frees any.
 func (a *Account) AwaitEvictions() {
 	m := a.all
-	for end := m.now() + int64(linePatience); m.total.Load() > m.limit.Load() && m.now() < end; {
+	for end := m.now() + int64(progressInterval); m.total.Load() > m.limit.Load() && m.now() < end; {
 		m.mu.Lock()
-		gone, patience := m.gone, evictionPatience-time.Since(m.evictedAt)
+		gone, recheck := m.gone, evictionWait-time.Since(m.evictedAt)
 		m.mu.Unlock()
-		if gone == nil || patience <= 0 {
+		if gone == nil || recheck <= 0 {
 			return
 		}
 		select {
 		case <-gone:
-		case <-time.After(patience):
+		case <-time.After(recheck):
 		case <-a.onEvicted:
 			return
 		}

@@ -34,7 +34,8 @@ func (l *Login) Owner(cfg *config.Config) *acl.User {
 	return nil
 }
 
-// sentinelOwner is Owner for sentinel-port. Its only user needs no limits, because the port has only harmless commands.
+// sentinelOwner returns the user of a login at sentinel-port, or nil if the login is wrong. Its only user needs no limits, because
+// the port has only harmless commands.
 func (l *Login) sentinelOwner(cfg *config.Config) *acl.User {
 	isDefault := l.Name == "" || l.Name == acl.DefaultName
 	hasPassword := func() bool {

@@ -49,8 +49,8 @@ type Worker struct {
 }
 
 const (
-	leasesLeast = 32   // places for leases
-	leasesMost  = 2048 // if more than half of these are running, they move to the index
+	leasesMin = 32   // places for leases
+	leasesMax = 2048 // if more than half of these are running, they move to the index
 
 	workerQueueBytes = 32 << 10 // a worker's queues are not remembered beyond this size
 	workerQueueCost  = 48       // bytes for each, besides its name
@@ -101,7 +101,8 @@ func (w *Worker) Got(id *jobid.ID, seq uint8, since int64) {
 	}
 	lease := &w.leases[n]
 	lease.ID, lease.Seq, w.since[n] = *id, seq, since
-	if w.used.Store(n + 1); !w.listed.Load() {
+	w.used.Store(n + 1)
+	if !w.listed.Load() {
 		w.all.noteUnindexed(w)
 	}
 }
@@ -116,11 +117,11 @@ func (w *Worker) Acked(id *jobid.ID) {
 // makeRoom frees at least half of the places for leases, so that a delivery costs at most two lookups on average.
 func (w *Worker) makeRoom() {
 	w.prune()
-	if 2*w.kept > leasesMost {
+	if 2*w.kept > leasesMax {
 		w.all.index(w)
 		w.compact(nil)
 	}
-	if more := min(max(leasesLeast, 2*len(w.leases)), leasesMost) - len(w.leases); len(w.leases) == 0 || 2*w.kept > len(w.leases) {
+	if more := min(max(leasesMin, 2*len(w.leases)), leasesMax) - len(w.leases); len(w.leases) == 0 || 2*w.kept > len(w.leases) {
 		w.mu.Lock()
 		defer w.mu.Unlock()
 		w.leases, w.since = append(w.leases, make([]shards.Lease, more)...), append(w.since, make([]int64, more)...)

@@ -19,7 +19,7 @@ func TestIndexOfLeasesIsBounded(t *testing.T) {
 	t.Cleanup(func() { n.Close() })
 	all := &Workers{node: n}
 	w := all.Add(WorkerID{ID: 1})
-	for i := range indexMax + leasesMost {
+	for i := range indexMax + leasesMax {
 		var id jobid.ID // the node knows none of these jobs
 		binary.LittleEndian.PutUint64(id[8:], uint64(i+1))
 		w.Got(&id, 1, 1)
@@ -28,7 +28,7 @@ func TestIndexOfLeasesIsBounded(t *testing.T) {
 			require.Fail(t, "the index has the first leases", "lease %d", i)
 		}
 	}
-	require.LessOrEqual(t, len(w.leases), leasesMost)
+	require.LessOrEqual(t, len(w.leases), leasesMax)
 	require.Len(t, all.leases, indexMax)
 	w.Close()
 	all.sweep()

@@ -12,7 +12,7 @@ import (
 	"github.com/disqo/disqo/server/command/newjob"
 	"github.com/disqo/disqo/server/command/scan"
 	"github.com/disqo/disqo/server/config"
-	"github.com/disqo/disqo/server/fault"
+	"github.com/disqo/disqo/server/internal/fault"
 	"github.com/disqo/disqo/store/jobid"
 	"github.com/disqo/disqo/store/wire"
 )

@@ -7,6 +7,7 @@
 //	jobs        ADDJOB, GETJOB, ACKJOB, NACK, SHOW, JSCAN, KICK, WORKERS
 //	queues      QLEN, QPEEK, QSTAT, QSCAN, QPURGE, PAUSE, QSET
 //	lists       LPUSH, BRPOP, LMOVE, DEL, EXPIRE, SCAN
+//	sortedsets  ZADD, ZRANGE, ZPOPMIN
 //	schedules   SCHEDULE, RUNSCHEDULE
 //	channels    PUBLISH, SUBSCRIBE
 //	connection  AUTH, HELLO, PING, SELECT
@@ -14,5 +15,5 @@
 //	info        INFO
 //	sentinel    SENTINEL, ROLE
 //
-// The packages newjob, scan, inquiry and reply have what several groups share. MULTI, EXEC and WATCH are in package session.
+// The packages newjob, scan, fanout and reply have what several groups share. MULTI, EXEC and WATCH are in package session.
 package command

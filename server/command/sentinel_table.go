@@ -4,17 +4,17 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/disqo/disqo/server/arg"
-	"github.com/disqo/disqo/server/catalog"
+	"github.com/disqo/disqo/server/broker/pubsub"
 	"github.com/disqo/disqo/server/command/admin"
+	"github.com/disqo/disqo/server/command/catalog"
 	"github.com/disqo/disqo/server/command/connection"
 	"github.com/disqo/disqo/server/command/info"
 	"github.com/disqo/disqo/server/command/sentinel"
-	"github.com/disqo/disqo/server/fault"
-	"github.com/disqo/disqo/server/pubsub"
+	"github.com/disqo/disqo/server/internal/arg"
+	"github.com/disqo/disqo/server/internal/fault"
 	"github.com/disqo/disqo/server/resp"
-	"github.com/disqo/disqo/server/route"
 	"github.com/disqo/disqo/server/session"
+	"github.com/disqo/disqo/server/session/route"
 )
 
 // sentinelCommands are the commands of sentinel-port. Its clients may have sent no password at all, so none of these

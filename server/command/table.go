@@ -4,24 +4,25 @@ import (
 	"github.com/disqo/disqo/server/command/admin"
 	"github.com/disqo/disqo/server/command/channels"
 	"github.com/disqo/disqo/server/command/connection"
+	"github.com/disqo/disqo/server/command/fanout"
 	"github.com/disqo/disqo/server/command/info"
-	"github.com/disqo/disqo/server/command/inquiry"
 	"github.com/disqo/disqo/server/command/jobs"
 	"github.com/disqo/disqo/server/command/lists"
 	"github.com/disqo/disqo/server/command/queues"
 	"github.com/disqo/disqo/server/command/schedules"
 	"github.com/disqo/disqo/server/command/sentinel"
 	"github.com/disqo/disqo/server/command/sortedsets"
+	"github.com/disqo/disqo/server/command/transfer"
 	"github.com/disqo/disqo/server/config"
-	"github.com/disqo/disqo/server/route"
 	"github.com/disqo/disqo/server/session"
+	"github.com/disqo/disqo/server/session/route"
 	"github.com/disqo/disqo/store"
 	"github.com/disqo/disqo/store/wire"
 )
 
 // New returns all commands, renamed as rename-command says.
 func New(renames []config.Rename) (*session.Commands, error) {
-	commands, err := session.NewCommands(table(), renames)
+	commands, err := session.NewCommands(withForecasts(table()), renames)
 	if err != nil {
 		return nil, err
 	}
@@ -38,7 +39,7 @@ func table() map[string]*session.Command {
 		"addjob":  {Run: jobs.AddJob, Timeout: jobs.TimeoutOfAddJob},
 		"bury":    {Run: jobs.Bury, Traits: route.Traits{AtOwner: true, AsksNodes: true}},
 		"deljob":  {Run: jobs.DelJob, Traits: route.Traits{StaysHere: true}},
-		"dequeue": {Run: jobs.ForJobs(wire.OpDequeue), Traits: route.Traits{AtOwner: true}},
+		"dequeue": {Run: jobs.WithCluster(wire.OpDequeue), Traits: route.Traits{AtOwner: true}},
 		"enqueue": {Run: jobs.WithCluster(wire.OpEnqueue), Traits: route.Traits{AtOwner: true, AsksNodes: true}},
 		"fastack": {Run: jobs.ForJobs(wire.OpFastAck), Repeatable: true, Traits: route.Traits{AtOwner: true}},
 		"getjob":  {Run: jobs.GetJob, Gets: jobs.ParseGetJob, Timeout: jobs.TimeoutOfGetJob, Repeatable: true, Traits: route.Traits{Queues: jobs.QueuesOfGetJob}},
@@ -48,12 +49,13 @@ func table() map[string]*session.Command {
 		"loadjob": {Run: jobs.LoadJob},
 		"nack":    {Run: jobs.Nack, Traits: route.Traits{AtOwner: true}},
 		"promote": {Run: jobs.Promote, Traits: route.Traits{AtOwner: true, AsksNodes: true}},
-		"show":    {Run: jobs.Show, Traits: route.Traits{AsksNodes: true}},
+		"show":    {Run: jobs.ShowByIDOrNumber, Traits: route.Traits{AsksNodes: true}},
 		"waitjob": {Run: jobs.WaitJob, Traits: route.Traits{StaysHere: true}},
 		"workers": {Run: jobs.Workers},
 		"working": {Run: jobs.ForJobs(wire.OpWorking), Repeatable: true, Traits: route.Traits{AtOwner: true}},
 
 		// Queues
+		"memory":  {Run: queues.Memory, Traits: route.Traits{Queues: queues.QueuesOfMemory}},
 		"pause":   {Run: queues.Pause, Traits: route.Traits{StaysHere: true}},
 		"qget":    {Run: queues.QGet, Traits: route.Traits{Queues: queues.QueuesOfSettings}},
 		"qgroups": {Run: queues.QGroups},
@@ -94,6 +96,7 @@ func table() map[string]*session.Command {
 		"lrem":        {Run: lists.LRem, Traits: route.Traits{Lists: route.UsesLists}},
 		"lset":        {Run: lists.LSet, Traits: route.Traits{Lists: route.EditsList}},
 		"ltrim":       {Run: lists.LTrim, Traits: route.Traits{Lists: route.UsesLists}},
+		"qfilledby":   {Run: lists.FilledBy, Traits: route.Traits{Lists: route.UsesLists}},
 		"persist":     {Run: lists.Persist, Traits: route.Traits{Lists: route.UsesLists}},
 		"pexpire":     {Run: lists.Expire("pexpire", lists.InMilliseconds), Traits: route.Traits{Lists: route.UsesLists}},
 		"pexpireat":   {Run: lists.Expire("pexpireat", lists.AtMillisecond), Traits: route.Traits{Lists: route.UsesLists}},
@@ -175,6 +178,8 @@ func table() map[string]*session.Command {
 		"command":      {Run: admin.Command},
 		"config":       {Run: admin.Config},
 		"debug":        {Run: admin.Debug},
+		"export":       {Run: transfer.Export, Traits: route.Traits{StaysHere: true}},
+		"import":       {Run: transfer.Import, Traits: route.Traits{StaysHere: true}},
 		"info":         {Run: info.Info},
 		"latency":      {Run: admin.Latency},
 		"monitor":      {Run: admin.Monitor},
@@ -183,7 +188,7 @@ func table() map[string]*session.Command {
 	}
 }
 
-// parts returns what a node does for the CLUSTER forms of commands; see session.Inquiry. The names, arguments and replies are part of
+// parts returns what a node does for the CLUSTER forms of commands; see session.FanOut. The names, arguments and replies are part of
 // the protocol between nodes.
 func parts() map[string]session.Part {
 	return map[string]session.Part{
@@ -193,16 +198,40 @@ func parts() map[string]session.Part {
 		"find-jobs":        {Run: jobs.FindJobs, Arity: 2},
 		jobs.LatestPart:    {Run: jobs.LatestJobs, Arity: 2},
 		queues.TimesPart:   {Run: queues.RecentTimes, Arity: 2},
+		queues.TallyPart:   {Run: queues.CountQueue, Arity: 3},
 		"peek-jobs":        {Run: queues.PeekJobs, Arity: 3},
 		"dead-jobs":        {Run: jobs.DeadJobs, Arity: 4},
-		"sight-jobs":       {Run: inquiry.SightJobs, Arity: 2},
+		"sight-jobs":       {Run: fanout.SightJobs, Arity: 2},
 		"show-jobs":        {Run: jobs.ShowJobs, Arity: 3},
 		jobs.DiscardPart:   {Run: jobs.DiscardJobs, Arity: 2},
+
+		session.FlushPart:       {Run: session.FlushLinks, Arity: 1},
+		session.OffersPart:      {Run: session.OfferJobs, Arity: 3},
+		session.GivePart:        {Run: session.GiveJobs, Arity: 4},
+		jobs.FreeKeysPart:       {Run: jobs.FreeKeys, Arity: 2},
+		queues.PausePart:        {Run: queues.PauseState, Arity: 2},
+		queues.PurgeOwnPart:     {Run: queues.PurgeOwn, Arity: 3},
+		queues.FinishPurgesPart: {Run: queues.FinishPurges, Arity: 1},
+		info.KeysPart:           {Run: info.Keys, Arity: 2},
+
+		transfer.OtherPagePart:  {Run: transfer.OtherPage, Arity: 3},
+		transfer.OtherCheckPart: {Run: transfer.OtherCheck, Arity: 2},
+		transfer.ListModesPart:  {Run: transfer.ListModes, Arity: 2},
+
+		transfer.ImportCheckPart: {Run: transfer.ImportCheck, Arity: 2},
+		transfer.ImportAddPart:   {Run: transfer.ImportAtLeader, Arity: 4},
+		transfer.ExportFindPart:  {Run: transfer.ExportFind, Arity: 2},
+		transfer.ExportFetchPart: {Run: transfer.ExportFetch, Arity: 3},
+		transfer.ExportEndPart:   {Run: transfer.ExportEnd, Arity: 2},
+
+		admin.ObjectionsPart:      {Run: admin.Objections, Arity: 2},
+		admin.AnnounceRemovalPart: {Run: admin.AnnounceRemoval, Arity: 2},
+		admin.WithdrawRemovalPart: {Run: admin.WithdrawRemoval, Arity: 2},
 
 		// A node of version 0.4 asks for these while it has an older peer.
 		"bury":    {Run: jobs.Bury, Arity: 2},
 		"promote": {Run: jobs.Promote, Arity: 2},
-		"enqueue": {Run: jobs.ForJobs(wire.OpEnqueue), Arity: 2, NeedsMemory: true},
-		"kickjob": {Run: jobs.ForJobs(wire.OpKick), Arity: 2, NeedsMemory: true},
+		"enqueue": {Run: jobs.ForJobs(wire.OpEnqueue), Arity: 2},
+		"kickjob": {Run: jobs.ForJobs(wire.OpKick), Arity: 2},
 	}
 }

@@ -2,10 +2,11 @@ package config
 
 import (
 	"errors"
+	"math"
 	"strconv"
 	"strings"
 
-	sizes "github.com/disqo/disqo/server/size"
+	sizes "github.com/disqo/disqo/server/internal/size"
 )
 
 // ClientsLimit is the value of maxmemory-clients. The zero value means no limit.
@@ -39,8 +40,30 @@ func (c *Config) ClientMemory() int64 {
 	return max(limit, leastClientMemory)
 }
 
+// LeastClientMemory returns how far ClientMemory may shrink when jobs fill a small machine. Clients can then still move the largest
+// job. A limit that the operator has set does not shrink.
+func (c *Config) LeastClientMemory() int64 {
+	if !c.MaxMemoryClients.Auto {
+		return c.ClientMemory()
+	}
+	return min(c.ClientMemory(), max(MachineMemory().Bytes/4, 3*c.MaxJobSize*3/2))
+}
+
 // ExtraClientMemory returns by how many bytes the configuration raises the limit for clients above the usual one.
 func (c *Config) ExtraClientMemory() int64 { return max(0, c.ClientMemory()-c.usualClientMemory()) }
+
+// LendsMemory reports whether a large reply may use free memory beyond ClientMemory. A limit that the operator has set is strict.
+func (c *Config) LendsMemory() bool { return c.MaxMemoryClients.Auto || c.ClientMemory() == 0 }
+
+// RangeLimit returns the largest size of a reply to LRANGE, ZRANGE and the like, in bytes. The default of
+// client-output-buffer-limit does not restrict it.
+func (c *Config) RangeLimit() int {
+	const unlimited = math.MaxInt / 2
+	if hard := c.ClientOutputBufferLimit.Hard; hard > 0 && hard != defaultOutputLimit().Hard {
+		return int(min(hard, unlimited))
+	}
+	return unlimited
+}
 
 func (c *Config) usualClientMemory() int64 { return standardClientMemory + c.MaxMemoryOrStandard()/8 }
 

@@ -8,7 +8,7 @@ import (
 	"strconv"
 	"strings"
 
-	sizes "github.com/disqo/disqo/server/size"
+	sizes "github.com/disqo/disqo/server/internal/size"
 )
 
 // codec converts one directive between text and its field of Config. parse reads what entries returns back to the same
@@ -174,7 +174,8 @@ func writeYesNo(yes bool) string {
 // enum is one of some lower-case words. It is read in any case.
 func enum(field func(*Config) *string, def string, words ...string) codec {
 	read := func(s string) (string, error) {
-		if s = strings.ToLower(s); !slices.Contains(words, s) {
+		s = strings.ToLower(s)
+		if !slices.Contains(words, s) {
 			return "", fmt.Errorf("must be one of: %s", strings.Join(words, ", "))
 		}
 		return s, nil

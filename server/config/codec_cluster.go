@@ -41,7 +41,8 @@ func joinTargets(field func(*Config) *[]string) codec {
 				list = append(list, target)
 			}
 			slices.Sort(list)
-			if list = slices.Compact(list); len(list) > joinsMax {
+			list = slices.Compact(list)
+			if len(list) > joinsMax {
 				return fmt.Errorf("takes at most %d addresses in all", joinsMax)
 			}
 			*field(c) = list

@@ -9,9 +9,9 @@ import (
 	"strings"
 
 	"github.com/disqo/disqo/server/acl"
-	"github.com/disqo/disqo/server/rules"
+	"github.com/disqo/disqo/server/config/rules"
 
-	sizes "github.com/disqo/disqo/server/size"
+	sizes "github.com/disqo/disqo/server/internal/size"
 )
 
 // outputClass is a class of clients with its own limit for replies that the client has not read.

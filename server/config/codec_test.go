@@ -10,7 +10,7 @@ import (
 
 	"github.com/disqo/disqo/server/acl"
 
-	sizes "github.com/disqo/disqo/server/size"
+	sizes "github.com/disqo/disqo/server/internal/size"
 )
 
 // Lines of a configuration file, and the value that CONFIG GET then returns.

@@ -4,7 +4,8 @@ import (
 	"path/filepath"
 
 	"github.com/disqo/disqo/server/acl"
-	"github.com/disqo/disqo/server/rules"
+	"github.com/disqo/disqo/server/config/rules"
+	"github.com/disqo/disqo/store"
 )
 
 // Config is an immutable snapshot of all directives. It may be kept and shared; nobody may change it, including its
@@ -49,6 +50,7 @@ type Config struct {
 
 	// Process.
 
+	Profile         string // "none" or "production"; Load has applied it to the other fields, so read those
 	Dir             string // absolute path; relative paths start here, see Path; exists
 	LogFile         string // see Path; "" = standard error
 	LogLevel        string // "debug", "verbose", "notice" or "warning"
@@ -63,12 +65,16 @@ type Config struct {
 
 	MaxMemory        int64        // for jobs and queues; 0 = no limit
 	MaxMemoryClients ClientsLimit // for what all clients hold together; see ClientMemory
+	MaxMemoryFair    bool         // the queues that hold the most memory are refused first
 	MaxMemoryPolicy  string       // when memory is full: "acks" (drop jobs that can never be delivered again) or "noeviction"
 	MaxJobSize       int64        // largest body of a job, 1kb..512mb
 	MaxQueueName     int          // longest queue name in bytes, 1..65535
 	MaxQueues        int          // queues at the same time, 1..1000000000
 	Queue            []rules.Setting
 	Databases        int // name spaces for SELECT, 1 or more
+
+	DefaultBackoff  Backoff // for jobs that have no BACKOFF from ADDJOB or QSET
+	DefaultOnExpire string  // for queues without ONEXPIRE: "drop" or "dead"
 
 	// What one client may ask for.
 
@@ -92,7 +98,8 @@ type Config struct {
 	ReplaceRate        int64  // bytes per second of new copies
 	ClusterNodeTimeout int    // milliseconds of silence after which a node is suspected to be down, 1 or more
 
-	ClusterRequireMajority bool // a node works only while it reaches a majority
+	ClusterRequireMajority bool   // a node works only while it reaches a majority
+	CommandScope           string // what commands without LOCAL or CLUSTER cover: "node" or "cluster"
 
 	Join                 []string // where to find the cluster: host[:port[@busport]], port 7711 by default; at most 64, sorted
 	AdvertiseAddr        string   // IP address or host name at which other nodes reach this one; "" = detect it
@@ -205,6 +212,11 @@ func (c *Config) ServesTLS() bool {
 
 // OnlyTLS reports whether clients can connect over TCP only with TLS, because both ports are the same.
 func (c *Config) OnlyTLS() bool { return c.TLSPort == c.Port && c.Port > 0 && c.Port < AnyPort }
+
+// JobPolicy returns default-backoff and default-onexpire for the store.
+func (c *Config) JobPolicy() store.Policy {
+	return store.Policy{BackoffFirst: c.DefaultBackoff.First, BackoffMax: c.DefaultBackoff.Max, KeepsExpired: c.DefaultOnExpire == "dead"}
+}
 
 // AOFDir returns the directory of the append-only file. It changes with Dir.
 func (c *Config) AOFDir() string { return c.Path("appendonlydir") }

@@ -8,7 +8,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/disqo/disqo/server/acl"
-	"github.com/disqo/disqo/server/rules"
+	"github.com/disqo/disqo/server/config/rules"
 )
 
 // Every field of Config belongs to one directive and is named after it. So nobody can add one and forget the other.
@@ -60,6 +60,7 @@ func nonDefaultConfig() Config {
 	}
 	c.Bind, c.Join, c.RenameCommand = []string{"not the default"}, []string{"not the default"}, []Rename{{}}
 	c.ClientOutputBufferLimit.Hard = -77
+	c.DefaultBackoff.First = 77
 	c.Queue = []rules.Setting{{Pattern: "not the default"}}
 	c.User, _ = c.User.With(acl.Default)
 	return c

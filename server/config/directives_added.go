@@ -2,7 +2,7 @@ package config
 
 import (
 	"github.com/disqo/disqo/server/acl"
-	"github.com/disqo/disqo/server/rules"
+	"github.com/disqo/disqo/server/config/rules"
 )
 
 // addedDirectives are the directives that Disque does not have. Most of them limit what one client can use. The
@@ -77,6 +77,8 @@ var addedDirectives = []directive{
 		"maximum size of the commands in one MULTI"},
 	{"maxmemory-clients", readable | settable, clientsLimit(func(c *Config) *ClientsLimit { return &c.MaxMemoryClients }),
 		"memory that all clients together may hold, besides maxmemory; beyond it, those that hold the most are closed. 0 means no limit. auto is 144mb and an eighth of maxmemory, at most a quarter of the machine, but always enough for the limits of one client"},
+	{"maxmemory-fair", readable | settable, boolean(func(c *Config) *bool { return &c.MaxMemoryFair }, false),
+		"above 65% of maxmemory, refuse new jobs for the queues that hold the most memory, so that the smaller ones keep working"},
 	{"shutdown-delay", readable | settable, number(func(c *Config) *int { return &c.ShutdownDelay }, 0, 0, 86400, "seconds"),
 		"after SIGTERM, keep serving and accepting clients for this long, so that load balancers have time to notice"},
 	{"shutdown-timeout", readable | settable, number(func(c *Config) *int { return &c.ShutdownTimeout }, 10, 0, 86400, "seconds"),
@@ -111,12 +113,20 @@ var addedDirectives = []directive{
 		"availability zone or rack of this node; the copies of a job go to different zones"},
 	{"cluster-protected-mode", readable, boolean(func(c *Config) *bool { return &c.ClusterProtectedMode }, true),
 		"without cluster-secret, use only loopback addresses for the cluster bus"},
+	{"command-scope", readable | settable, enum(func(c *Config) *string { return &c.CommandScope }, "node", "node", "cluster"),
+		"what QLEN, QPEEK, QSTAT, SHOW, the scans, DELJOB, KICK, QPURGE, PAUSE and GETJOB NOHANG cover unless they have the word LOCAL or CLUSTER"},
 	{"cluster-require-majority", readable | settable, boolean(func(c *Config) *bool { return &c.ClusterRequireMajority }, false),
 		"a node works only while it reaches a majority of the nodes"},
 	{"default-replicate", readable | settable, number(func(c *Config) *int { return &c.DefaultReplicate }, 3, 1, 65535, "nodes"),
 		"number of copies of a job added without REPLICATE, at most one on each node"},
 	{"default-sync", readable | settable, number(func(c *Config) *int { return &c.DefaultSync }, 2, 1, 65535, "nodes"),
 		"copies that must exist before an ADDJOB without REPLICATE and SYNC is answered; at most default-replicate"},
+	{"default-backoff", readable | settable, backoff(func(c *Config) *Backoff { return &c.DefaultBackoff }),
+		"back-off after a failure, for a job from ADDJOB that has no BACKOFF of its own or from QSET; not for Celery, Rails and Laravel"},
+	{"default-onexpire", readable | settable, enum(func(c *Config) *string { return &c.DefaultOnExpire }, "drop", "drop", "dead"),
+		"what happens to a job from ADDJOB that outlives its TTL, if its queue has no ONEXPIRE; not for Celery, Rails and Laravel"},
+	{"profile", readable | reloadable, enum(func(c *Config) *string { return &c.Profile }, profileNone, profileNone, profileProduction),
+		"production changes the defaults of appendonly, command-scope, default-backoff, default-onexpire, maxmemory and maxmemory-fair; explicit values win. Without this directive, the variable DISQO_PROFILE selects it"},
 	{"procs", readable, number(func(c *Config) *int { return &c.Procs }, 0, 0, 4096, "threads"),
 		"threads that run Go code at the same time; 0 uses GOMAXPROCS from the environment, or else all processors that the process may use, but leaves one processor of the host free once the AOF is loaded"},
 }

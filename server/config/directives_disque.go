@@ -21,7 +21,7 @@ var disqueDirectives = []directive{
 	{"pidfile", readable, path(func(c *Config) *string { return &c.PidFile }, ""),
 		"write the process id to this file; by default there is no such file"},
 	{"maxmemory", readable | settable, maxMemory(func(c *Config) *int64 { return &c.MaxMemory }),
-		"memory limit for jobs and queues; 0 means no limit. If the machine, the container or GOMEMLIMIT allows less than 2 GB, the default is half of that"},
+		"memory limit for jobs and queues; 0 means no limit. If the machine, the container or GOMEMLIMIT allows less than 2 GB, the default is half of that; with profile production it is always half"},
 	{"maxmemory-samples", readable | settable | noEffect, number(func(c *Config) *int { return &c.MaxMemorySamples }, 5, 1, unboundedNumber, "jobs"),
 		"jobs looked at to find one to evict"},
 	{"timeout", readable | settable, number(func(c *Config) *int { return &c.Timeout }, 0, 0, unboundedNumber, "seconds"),

@@ -8,7 +8,7 @@ import (
 	"unicode"
 	"unicode/utf8"
 
-	"github.com/disqo/disqo/server/rules"
+	"github.com/disqo/disqo/server/config/rules"
 )
 
 // excerptBytesMax is how much of an invalid line an error shows.
@@ -40,7 +40,7 @@ func splitDirective(line string) ([]string, error) {
 	return args, err
 }
 
-// splitValues is splitDirective for the text after the name of a directive.
+// splitValues splits the text after the name of a directive into values, by the quoting rules of that directive.
 func splitValues(name, text string) ([]string, error) {
 	args, err := splitDirective(quote(name) + " " + trimLine(text))
 	if err != nil {
@@ -49,7 +49,7 @@ func splitValues(name, text string) ([]string, error) {
 	return args[1:], nil
 }
 
-// splitKeeping is splitArgs, but a backslash stays if one of the characters in kept follows it.
+// splitKeeping splits a line into words. A backslash stays if one of the characters in kept follows it.
 func splitKeeping(line, kept string) ([]string, error) {
 	var args []string
 	line = trimLine(line)

@@ -26,6 +26,9 @@ func Load(args []string) (*Set, error) { return load(args, os.Stdin) }
 
 func load(args []string, stdin io.Reader) (*Set, error) {
 	l, all := newLoader(), args
+	if err := l.readProfileEnv(); err != nil {
+		return nil, err
+	}
 	file := ""
 	switch {
 	case len(args) == 0 || strings.HasPrefix(args[0], "--"):
@@ -48,6 +51,7 @@ func load(args []string, stdin io.Reader) (*Set, error) {
 	if err := l.applyOptions(args); err != nil {
 		return nil, err
 	}
+	l.applyProfile(l.config.Profile)
 	s := New(l.config)
 	s.file, s.args, s.warnings, s.external = file, all, l.warnings(), l.external
 	return s, nil
@@ -207,7 +211,8 @@ func (l *loader) applyDirective(name string, args []string, at position) error {
 	if err := d.apply(l.config, name, args); err != nil {
 		return err
 	}
-	if delete(l.external, d.name); source != nil {
+	delete(l.external, d.name)
+	if source != nil {
 		l.external[d.name] = args[0]
 	}
 	l.remember(d, appliedLine{at, args})
@@ -233,7 +238,8 @@ func (l *loader) include(args []string, at position) error {
 		if strings.HasPrefix(filepath.Base(file), ".") && !strings.HasPrefix(filepath.Base(args[0]), ".") {
 			continue // a glob leaves out hidden files, such as those of editors
 		}
-		if l.includes++; l.includes > includesMax {
+		l.includes++
+		if l.includes > includesMax {
 			return fmt.Errorf("more than %d files are included", includesMax)
 		}
 		text, err := readRegularFile(file)
@@ -247,7 +253,7 @@ func (l *loader) include(args []string, at position) error {
 	return nil
 }
 
-// readRegularFile is ReadFile, but refuses pipes and devices, which could block forever.
+// readRegularFile returns the text of a file. It refuses pipes and devices, which could block forever.
 func readRegularFile(file string) (string, error) {
 	info, err := os.Stat(file)
 	if err != nil {

@@ -41,7 +41,15 @@ const (
 // connections, for the garbage collector, and for loading the append-only file, which needs memory for both the data
 // and the jobs made from it.
 func DefaultMaxMemory() Memory {
-	if m := MachineMemory(); m.Bytes > 0 && m.Bytes/2 < standardMaxMemory {
+	if m := UncappedMaxMemory(); m.Bytes < standardMaxMemory {
+		return m
+	}
+	return Memory{standardMaxMemory, "the default"}
+}
+
+// UncappedMaxMemory returns half of what the process can use, or the standard value if that is unknown.
+func UncappedMaxMemory() Memory {
+	if m := MachineMemory(); m.Bytes > 0 && m.Bytes < math.MaxInt64 { // the maximum is GOMEMLIMIT=off
 		return Memory{m.Bytes / 2, "half of " + m.Source}
 	}
 	return Memory{standardMaxMemory, "the default"}
@@ -91,14 +99,22 @@ func findMemory(root fs.FS) Memory {
 	}
 	for _, file := range limitFiles(root) {
 		text, _ := fs.ReadFile(root, file)
-		n, _ := strconv.ParseInt(strings.TrimSpace(string(text)), 10, 64) // 0 for "max", which means no limit
-		consider(n, "/"+file)
+		consider(limitIn(string(text)), "/"+file)
 	}
 	return least
 }
 
+// limitIn returns the limit in one of limitFiles, or 0 if it has none.
+func limitIn(text string) int64 {
+	if _, rest, isStat := strings.Cut(text, "hierarchical_memory_limit "); isStat {
+		text, _, _ = strings.Cut(rest, "\n")
+	}
+	n, _ := strconv.ParseInt(strings.TrimSpace(text), 10, 64) // 0 for "max"
+	return n
+}
+
 // limitFiles returns the files that can have a memory limit for this process: those of its control group, and of all
-// groups around it that are visible.
+// groups around it that are visible. Version 1 also reports the limit of the invisible ones, in memory.stat. Version 2 does not.
 func limitFiles(root fs.FS) (files []string) {
 	groups, _ := fs.ReadFile(root, "proc/self/cgroup")
 	mounts, _ := fs.ReadFile(root, "proc/self/mountinfo")
@@ -115,13 +131,17 @@ func limitFiles(root fs.FS) (files []string) {
 		} else if of[0] != "cgroup2" {
 			continue
 		}
-		for group := ownGroup(string(groups), controller, at[3]); ; group = slashed.Dir(group) {
+		own := ownGroup(string(groups), controller, at[3])
+		for group := own; ; group = slashed.Dir(group) {
 			for _, name := range names {
 				files = append(files, slashed.Join(at[4], group, name)[1:])
 			}
 			if group == "/" {
 				break
 			}
+		}
+		if controller != "" {
+			files = append(files, slashed.Join(at[4], own, "memory.stat")[1:])
 		}
 	}
 	return files

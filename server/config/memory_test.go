@@ -48,6 +48,12 @@ func TestFindMemory(t *testing.T) {
 			"proc/self/mountinfo":                        "35 31 0:32 /docker/x /sys/fs/cgroup/memory ro master:9 - cgroup cgroup rw,memory\n",
 			"sys/fs/cgroup/memory/memory.limit_in_bytes": "209715200\n",
 		}, Memory{200 << 20, "/sys/fs/cgroup/memory/memory.limit_in_bytes"}},
+		"an invisible group around it, version 1": {map[string]string{
+			"proc/meminfo": machine, "proc/self/cgroup": "4:memory:/task/x\n",
+			"proc/self/mountinfo":                        "35 31 0:32 /task/x /sys/fs/cgroup/memory ro - cgroup cgroup rw,memory\n",
+			"sys/fs/cgroup/memory/memory.limit_in_bytes": huge,
+			"sys/fs/cgroup/memory/memory.stat":           "cache 7\nhierarchical_memory_limit 209715200\nhierarchical_memsw_limit " + huge,
+		}, Memory{200 << 20, "/sys/fs/cgroup/memory/memory.stat"}},
 		"no limit, version 1": {map[string]string{
 			"proc/self/cgroup": "4:memory:/a\n", "proc/self/mountinfo": v1,
 			"sys/fs/cgroup/memory/a/memory.limit_in_bytes": huge, "sys/fs/cgroup/memory/memory.limit_in_bytes": huge,

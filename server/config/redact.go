@@ -40,7 +40,7 @@ func shownLine(line string) string {
 	return excerpt(m[0]) + " " + hidden
 }
 
-// withoutSecret is excerpt for a text that should have no secret. It ends where one seems to begin.
+// withoutSecret shortens a text that should have no secret for an error message. It ends where one seems to begin.
 func withoutSecret(text string) string {
 	if at := embeddedSecret.FindStringIndex(text); at != nil {
 		text = text[:at[1]] + hidden
@@ -65,4 +65,10 @@ func withoutPassword(err error, rules []string) error {
 	}
 	n := slices.IndexFunc(rules, func(rule string) bool { return strings.HasPrefix(rule, bad.Rule) })
 	return fmt.Errorf("rule %d: %s", n+1, bad.Why)
+}
+
+// IsPublic reports whether the value of a directive may be logged: it has neither a secret nor the body of a job.
+func IsPublic(name string) bool {
+	d := lookup(name)
+	return d != nil && !d.has(secret) && d.name != "schedule"
 }

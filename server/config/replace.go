@@ -79,7 +79,8 @@ func writeBeside(file string, info fs.FileInfo, data []byte) (name string, owned
 		return "", false, err
 	}
 	mode := newFileMode
-	if owned = true; info != nil {
+	owned = true
+	if info != nil {
 		mode, owned = info.Mode().Perm(), keepOwner(tmp, info) == nil
 	}
 	_, err = tmp.Write(data)

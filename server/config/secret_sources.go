@@ -21,7 +21,7 @@ var secretSources = []secretSource{
 // isPassword reports whether the directive's only value is a secret.
 func (d *directive) isPassword() bool { return d.has(secret) && d.key == nil }
 
-// lookupSource is lookup for a name that may end with the suffix of a source.
+// lookupSource finds a directive. If the name is that of a password with the suffix of a source, it also returns the source.
 func lookupSource(name string) (*directive, *secretSource) {
 	for i, source := range secretSources {
 		stem, ok := strings.CutSuffix(strings.ToLower(name), source.suffix)
@@ -38,7 +38,8 @@ func (s *secretSource) secret(args []string, at position) (string, error) {
 		return "", errOneValue
 	}
 	text, err := s.read(args[0], at)
-	switch text = trimLine(text); {
+	text = trimLine(text)
+	switch {
 	case err != nil:
 		return "", err
 	case text == "":

@@ -2,13 +2,12 @@ package config
 
 import (
 	"fmt"
-	"net"
 	"net/netip"
 	"regexp"
 	"slices"
 	"strings"
 
-	"github.com/disqo/disqo/server/rules"
+	"github.com/disqo/disqo/server/config/rules"
 )
 
 // lineKey identifies what a line sets. A later line with the same key replaces it.
@@ -63,7 +62,8 @@ var (
 func doubtOfWords(d *directive, args []string) string {
 	const literal = "a value looks like a placeholder, but is used as it is written; "
 	for _, arg := range args {
-		switch arg = strings.TrimPrefix(arg, ">"); { // the password of a user
+		arg = strings.TrimPrefix(arg, ">")
+		switch { // the password of a user
 		case placeholder.MatchString(arg) && d.isPassword():
 			return literal + "use " + d.name + "-env or " + d.name + "-file"
 		case placeholder.MatchString(arg):
@@ -159,31 +159,6 @@ func doubtOfQuota(c *Config, pattern string) string {
 		if setting.Pattern == pattern {
 			return doubtOfSize(setting.MaxBytes, kb)
 		}
-	}
-	return ""
-}
-
-// doubtOfJoin warns if no cluster can form with targets on other machines. It does not resolve host names.
-func doubtOfJoin(c *Config, targets []string) string {
-	isLoopback := func(host string) bool {
-		ip, _ := netip.ParseAddr(strings.TrimPrefix(host, "-"))
-		return host == "localhost" || ip.IsLoopback()
-	}
-	isElsewhere := func(target string) bool {
-		target, _, _ = strings.Cut(target, "@")
-		if host, _, err := net.SplitHostPort(target); err == nil {
-			target = host
-		}
-		ip, err := netip.ParseAddr(strings.Trim(target, "[]"))
-		return err == nil && !ip.IsLoopback() && !ip.IsUnspecified()
-	}
-	onlyLoopback := len(c.Bind) > 0 && !slices.ContainsFunc(c.Bind, func(host string) bool { return !isLoopback(host) })
-	switch {
-	case !slices.ContainsFunc(targets, isElsewhere):
-	case c.BusIsLoopbackOnly():
-		return "without cluster-secret, this node joins only loopback addresses; set the same cluster-secret on all nodes"
-	case onlyLoopback && c.AdvertiseAddr == "":
-		return "bind has only loopback addresses, so other machines cannot reach this node; add its address to bind"
 	}
 	return ""
 }

@@ -44,7 +44,7 @@ func TestWarnings(t *testing.T) {
 		require.Empty(t, mustLoad(t, text).Warnings(), text)
 	}
 	defaults := writeFile(t, t.TempDir(), "defaults.conf", "hz 20")
-	text := "include " + quote(defaults) + "\nhz 30\nhz 30\njoin a\njoin b\nrequirepass pa$$word\nmaxmemory 1"
+	text := "include " + quote(defaults) + "\nhz 30\nhz 30\njoin a\njoin b\ncluster-secret s\nrequirepass pa$$word\nmaxmemory 1"
 	require.Empty(t, mustLoad(t, text, "--maxmemory", "0").Warnings())
 	require.Empty(t, mustLoad(t, "bind 127.0.0.1 192.0.2.1\ncluster-secret s\njoin 192.0.2.2\nqueue mail MAXBYTES 1mb").Warnings())
 }

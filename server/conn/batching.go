@@ -15,10 +15,11 @@ const (
 
 // letOthersRun is called between executing commands and sending their replies.
 func (c *Conn) letOthersRun() {
-	if len(c.s.Ready()) == 0 {
+	if len(c.s.Out.Ready()) == 0 {
 		return
 	}
-	if c.alone++; c.alone > aloneAfter && c.alone%aloneProbe != 0 {
+	c.alone++
+	if c.alone > aloneAfter && c.alone%aloneProbe != 0 {
 		return
 	}
 	before := c.traffic()

@@ -20,16 +20,17 @@ func (c *Conn) runBeanstalk() bool {
 	if step.Used == 0 || step.Partial {
 		return false
 	}
-	if c.reserved = 0; step.Command != nil {
+	c.reserved = 0
+	if step.Command != nil {
 		c.execute(resp.Command{Raw: input[:step.Used], Args: step.Command})
 	}
 	return true
 }
 
-// sendBeanstalk is the rest of sendReady.
+// sendBeanstalk passes the finished beanstalkd replies to the output, and returns how many bytes are still unsent.
 func (c *Conn) sendBeanstalk() (pending int, err error) {
 	b := c.stalk.TakeReplies(c.spareBytes())
-	_, pending, err = c.out.send(b, false)
+	_, pending, err = c.out.send(b, false, nil)
 	c.b.Stats.NetOutput.Add(int64(len(b)))
 	c.countMemory()
 	return pending, err

@@ -12,13 +12,14 @@ import (
 	"github.com/disqo/disqo/server/broker"
 	"github.com/disqo/disqo/server/resp"
 	"github.com/disqo/disqo/server/session"
+	"github.com/disqo/disqo/server/session/output"
 )
 
 // batchOutput is the number of reply bytes after which a batch sends its replies, even if it is not complete.
 const batchOutput = 1 << 20
 
 // After quietAfter without input, a connection frees its buffers that are larger than quietBytes. A busy connection
-// keeps up to session.BusyBytes.
+// keeps up to output.BusyBytes.
 const (
 	quietAfter = 1 // seconds
 	quietBytes = 4 << 10
@@ -31,7 +32,7 @@ type Conn struct {
 	b   *broker.Broker
 	nc  net.Conn
 	dec resp.Decoder
-	out output
+	out sendBuffer
 	s   session.Session
 
 	stalk *beanstalk.Conn // nil if the client speaks RESP
@@ -180,7 +181,7 @@ func (c *Conn) run(now time.Time) {
 			break
 		}
 		c.commandStart, executed = time.Time{}, true
-		if len(c.s.Ready()) >= batchOutput {
+		if len(c.s.Out.Ready()) >= batchOutput {
 			if !c.flush() {
 				c.s.Closing = true
 			}
@@ -197,7 +198,7 @@ func (c *Conn) run(now time.Time) {
 	switch {
 	case executed && c.b.ClientMemory.Tight():
 		c.dec.Shrink()
-	case c.dec.Size() > session.BusyBytes:
+	case c.dec.Size() > output.BusyBytes:
 		c.dec.Release()
 	}
 	c.countMemory()
@@ -212,7 +213,8 @@ func (c *Conn) runNext() bool {
 	if !ok && err == nil {
 		return false
 	}
-	if c.reserved = 0; ok {
+	c.reserved = 0
+	if ok {
 		c.execute(cmd)
 	} else {
 		c.s.RefuseInput(c.dec.Refused(), err)
@@ -229,23 +231,27 @@ func (c *Conn) flush() bool {
 	c.s.AddPushes()
 	pending, err := c.sendReady()
 	cfg := c.b.Config.Get()
-	switch limit := c.s.OutputLimit().Hard; {
+	switch limit := c.s.Out.OutputLimit().Hard; {
 	case err != nil:
 	case c.Client.Subscribed():
 		err = c.checkPushes()
+	case c.s.Out.Incomplete() && !c.b.ClientMemory.Ample(): // the rest can wait at the leader
+		err = c.limitOutput(0)
+		_, pending = c.out.progress()
 	case limit > 0 && int64(pending) > limit:
 		err = c.limitOutput(int(limit))
 		_, pending = c.out.progress()
 	}
-	if limit := cfg.UnauthOutputLimit; int64(pending) > limit && !c.s.Authenticated(cfg) {
-		if err = errUnauthenticated; c.out.raw == nil { // the goroutine of the output may not have started yet
+	if limit := cfg.UnauthOutputLimit; int64(pending) > limit && !c.s.Access.Authenticated(cfg) {
+		err = errUnauthenticated
+		if c.out.raw == nil { // the goroutine of the output may not have started yet
 			alarm := time.AfterFunc(unauthWriteTimeout, func() { c.out.fail(errUnauthenticated) })
 			err = c.out.await(int(limit))
 			alarm.Stop()
 		}
 		_, pending = c.out.progress()
 	}
-	switch n := c.s.Unconfirmed(); {
+	switch n := c.s.Out.Unconfirmed(); {
 	case c.wantsReceipt(n):
 		c.confirm(time.Now()) // the batch may have begun longer ago than client-write-timeout
 	case n > 0 && c.receipt.since.IsZero():
@@ -258,7 +264,7 @@ func (c *Conn) flush() bool {
 	return err == nil
 }
 
-// sendReady passes the replies that are ready to the output. It returns the results of output.send.
+// sendReady passes the replies that are ready to the output. It returns the results of sendBuffer.send.
 func (c *Conn) sendReady() (pending int, err error) {
 	if c.Client.Memory.Evicted() {
 		c.out.fail(errEvicted)
@@ -266,18 +272,19 @@ func (c *Conn) sendReady() (pending int, err error) {
 	if c.stalk != nil {
 		return c.sendBeanstalk()
 	}
-	b := c.s.Ready()
+	b := c.s.Out.Ready()
 	// The output may keep a large buffer instead of a copy, unless most of it is empty.
-	give := len(b) == len(c.s.Reply.B) && cap(b) > session.BusyBytes && len(b) > cap(b)/4
+	give := len(b) == len(c.s.Reply.B) && cap(b) > output.BusyBytes && len(b) > (cap(b)-c.s.Out.Loan().Bytes())/4
 	if give {
 		c.Client.Memory.Set(broker.PartReplies, 0) // it must not count twice
 	}
-	kept, pending, err := c.out.send(b, give)
-	if c.b.Stats.NetOutput.Add(int64(len(b))); kept {
-		c.s.Reply.B = nil
+	kept, pending, err := c.out.send(b, give, c.s.Out.Loan())
+	c.b.Stats.NetOutput.Add(int64(len(b)))
+	if kept {
+		c.s.Out.GiveAway()
 	}
-	c.s.Sent(len(b), c.spareBytes())
-	c.Client.Memory.Set(broker.PartReplies, cap(c.s.Reply.B))
+	c.s.Out.Sent(len(b), c.spareBytes())
+	c.s.Out.CountMemory()
 	return pending, err
 }
 
@@ -306,7 +313,7 @@ func (c *Conn) close() {
 		c.out.fail(errEvicted) // others wait for its memory, so it gets no time to read
 	}
 	c.logSlow()
-	if c.s.Unconfirmed() > 0 && c.out.failed() == nil {
+	if c.s.Out.Unconfirmed() > 0 && c.out.failed() == nil {
 		c.awaitReceipt()
 	}
 	if _, pending := c.out.progress(); pending > 0 || c.out.failed() != nil {
@@ -315,7 +322,7 @@ func (c *Conn) close() {
 	c.out.finish()
 	sent, _ := c.out.progress()
 	arrived := c.out.arrived()
-	if tcp, ok := Plain(c.nc).(*net.TCPConn); ok && c.s.ReturnsJobs(sent, arrived) {
+	if tcp, ok := Plain(c.nc).(*net.TCPConn); ok && c.s.Out.ReturnsJobs(sent, arrived) {
 		_ = tcp.SetLinger(0) // a job that returns to its queue must not arrive later
 	}
 	_ = c.nc.Close()

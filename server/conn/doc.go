@@ -15,7 +15,7 @@
 //	memory.go     count what the client holds, and wait for memory
 //	receipt.go    find out which jobs have arrived at the client
 //	proxy.go      say why a connection with a PROXY header is closed
-//	guest.go      run the commands that another node forwards
+//	forwarded.go  run the commands that another node forwards
 //	beanstalk.go serve a client of beanstalkd's protocol
 //	http.go       do the same for HTTP clients; http_memory.go counts what they hold
 package conn

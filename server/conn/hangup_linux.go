@@ -3,7 +3,6 @@ package conn
 import (
 	"net"
 	"syscall"
-	"unsafe"
 
 	"golang.org/x/sys/unix"
 
@@ -20,17 +19,15 @@ func hungUp(raw syscall.RawConn) (gone bool) {
 		return false
 	}
 	err := raw.Control(func(fd uintptr) {
-		poll, noWait := unix.PollFd{Fd: int32(fd), Events: unix.POLLRDHUP}, unix.Timespec{}
-		n, _, errno := syscall.RawSyscall6(unix.SYS_PPOLL, uintptr(unsafe.Pointer(&poll)), 1, uintptr(unsafe.Pointer(&noWait)), 0, 0, 0)
-		gone = errno == 0 && n > 0
+		n, err := unix.Poll([]unix.PollFd{{Fd: int32(fd), Events: unix.POLLRDHUP}}, 0)
+		gone = err == nil && n > 0
 	})
 	return gone || err != nil // an error means that the connection is closed here
 }
 
-// unackedOf is unacked for a descriptor.
+// unackedOf returns how many bytes of a socket the client's kernel has not acknowledged, or 0 if the system does not tell.
 func unackedOf(fd uintptr) int {
-	var left uint32
-	_, _, _ = syscall.RawSyscall(unix.SYS_IOCTL, fd, unix.SIOCOUTQ, uintptr(unsafe.Pointer(&left)))
+	left, _ := unix.IoctlGetUint32(int(fd), unix.SIOCOUTQ) // 0 after an error
 	return int(left)
 }
 

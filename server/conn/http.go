@@ -10,7 +10,7 @@ import (
 
 	"github.com/disqo/disqo/cluster/socket"
 	"github.com/disqo/disqo/server/broker"
-	"github.com/disqo/disqo/server/session"
+	"github.com/disqo/disqo/server/session/output"
 	"github.com/disqo/disqo/store"
 )
 
@@ -41,7 +41,7 @@ type HTTP struct {
 
 // sentReply is a response with jobs that may not have arrived yet.
 type sentReply struct {
-	jobs       []session.Delivery
+	jobs       []output.Delivery
 	end        uint64 // the number of bytes written to the connection, up to the end of this response
 	onReceived func() // called when the response has arrived; may be nil
 }
@@ -107,7 +107,7 @@ func (c *HTTP) closeWorker() {
 }
 
 // ReplySent records that a response with jobs was written. onReceived is called when it has arrived; it may be nil.
-func (c *HTTP) ReplySent(jobs []session.Delivery, onReceived func()) {
+func (c *HTTP) ReplySent(jobs []output.Delivery, onReceived func()) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.replies = append(c.replies, sentReply{jobs, c.written.Load(), onReceived})
@@ -174,7 +174,8 @@ func (c *HTTP) Close() error {
 		return nil
 	}
 	c.closed = true
-	if c.settle(); len(c.replies) == 0 {
+	c.settle()
+	if len(c.replies) == 0 {
 		return c.Conn.Close()
 	}
 	shutdownSocket(c.Conn)
@@ -190,9 +191,9 @@ func (c *HTTP) Close() error {
 
 // end closes the socket. Jobs in responses that have not arrived return to their queues, except at-most-once jobs.
 func (c *HTTP) end() {
-	var back []session.Delivery
+	var back []output.Delivery
 	for _, a := range c.replies {
-		back = append(back, slices.DeleteFunc(a.jobs, func(d session.Delivery) bool { return d.ID().AtMostOnce() })...)
+		back = append(back, slices.DeleteFunc(a.jobs, func(d output.Delivery) bool { return d.ID().AtMostOnce() })...)
 	}
 	c.replies = nil
 	if tcp, ok := c.Conn.(*net.TCPConn); ok && len(back) > 0 {

@@ -57,7 +57,8 @@ type countedBody struct {
 // Read implements io.Reader.
 func (b *countedBody) Read(p []byte) (int, error) {
 	if b.read >= httpLarge && !b.reserved {
-		if b.reserved = b.memory.AwaitInput(httpCopies * max(b.expected, b.read)); !b.reserved {
+		b.reserved = b.memory.AwaitInput(httpCopies * max(b.expected, b.read))
+		if !b.reserved {
 			return 0, b.refusal
 		}
 	}
@@ -76,7 +77,7 @@ func (b *countedBody) Read(p []byte) (int, error) {
 	return n, err
 }
 
-// AwaitReply is broker.Account.AwaitReply for a response with one job.
+// AwaitReply waits for the memory of a response with one job of the largest size. Call counted when the response is counted.
 func (c *HTTP) AwaitReply() (counted func()) {
 	return c.memory.AwaitReply(httpCopies * c.b.Config.Get().MaxJobSize)
 }

@@ -7,7 +7,7 @@ import (
 
 	"github.com/disqo/disqo/server/broker"
 	"github.com/disqo/disqo/server/resp"
-	"github.com/disqo/disqo/server/session"
+	"github.com/disqo/disqo/server/session/output"
 )
 
 // errEvicted ends the output of a client that holds the most when all clients hold too much.
@@ -64,7 +64,7 @@ func (c *Conn) execute(cmd resp.Command) {
 	case !a.Crowded():
 		c.s.Execute(args)
 		return
-	case c.s.Amplifies(args) && len(cmd.Raw) <= session.BusyBytes: // a larger command has waited for its input
+	case c.s.Amplifies(args) && len(cmd.Raw) <= output.BusyBytes: // a larger command has waited for its input
 		args = c.freeBeforeWait(args)
 		defer a.AwaitReply(c.b.Config.Get().MaxJobSize)()
 	case a.Total() > 0:
@@ -82,17 +82,17 @@ func (c *Conn) execute(cmd resp.Command) {
 // freeBeforeWait frees what earlier commands of the batch have left, because clients that hold memory while they wait for more
 // could wait for each other. It returns a copy of the arguments, which outlives the input buffer.
 func (c *Conn) freeBeforeWait(args [][]byte) [][]byte {
-	if c.dec.Size() <= session.BusyBytes && len(c.s.Ready()) <= quietBytes {
+	if c.dec.Size() <= output.BusyBytes && len(c.s.Out.Ready()) <= quietBytes {
 		return args
 	}
 	own := make([][]byte, len(args))
 	for i, arg := range args {
 		own[i] = bytes.Clone(arg)
 	}
-	if c.dec.Size() > session.BusyBytes {
+	if c.dec.Size() > output.BusyBytes {
 		c.dec.Shrink()
 	}
-	if len(c.s.Ready()) > quietBytes && !c.flush() {
+	if len(c.s.Out.Ready()) > quietBytes && !c.flush() {
 		c.s.Closing = true
 	}
 	c.countMemory()
@@ -104,5 +104,5 @@ func (c *Conn) spareBytes() int {
 	if c.b.ClientMemory.Tight() {
 		return quietBytes
 	}
-	return session.BusyBytes
+	return output.BusyBytes
 }

@@ -19,10 +19,10 @@ var errStalled = errors.New("the client took no byte of its replies within clien
 // writeMax is the maximum size of a write to a slow client. Small writes show whether the client still accepts data.
 const writeMax = 64 << 10
 
-// output sends the replies of a connection. Usually the kernel accepts a whole batch at once. If it does not, because
+// sendBuffer sends the replies of a connection. Usually the kernel accepts a whole batch at once. If it does not, because
 // the client has not read its replies yet, a goroutine sends the rest. Meanwhile the connection can read more commands:
 // a client may send a whole pipeline before it reads the first reply.
-type output struct {
+type sendBuffer struct {
 	nc       net.Conn
 	raw      syscall.RawConn // for writes that do not block; if nil, the goroutine does all writes
 	socket   syscall.RawConn // raw, or the socket under TLS; nil if there is none
@@ -51,11 +51,12 @@ type output struct {
 	err     error     // once set, nothing more is sent
 }
 
-func (o *output) init(nc net.Conn, timeout func() time.Duration, heard func() time.Time, wake func()) {
+func (o *sendBuffer) init(nc net.Conn, timeout func() time.Duration, heard func() time.Time, wake func()) {
 	o.nc, o.timeout, o.lastRead, o.wake = nc, timeout, heard, wake
 	o.changed.L = &o.mu
 	o.raw = socket.Raw(nc)
-	if o.socket = o.raw; o.socket == nil {
+	o.socket = o.raw
+	if o.socket == nil {
 		o.socket = socket.Raw(Plain(nc))
 	}
 	if _, ok := Plain(nc).(*net.TCPConn); ok {
@@ -77,16 +78,16 @@ func (o *output) init(nc net.Conn, timeout func() time.Duration, heard func() ti
 
 // send sends b. It returns how many bytes the kernel has not accepted yet, and the error that ended the output. If give
 // is false, b still belongs to the caller. If give is true, the output may keep b instead of a copy; kept reports
-// whether it did.
-func (o *output) send(b []byte, give bool) (kept bool, pending int, err error) {
+// whether it did. It then repays the loan for b, which may be nil.
+func (o *sendBuffer) send(b []byte, give bool, loan *broker.Loan) (kept bool, pending int, err error) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
-	kept = o.sendLocked(b, give)
+	kept = o.sendLocked(b, give, loan)
 	return kept, o.pending, o.err
 }
 
 // sendLocked does the same as send. The caller must hold the lock.
-func (o *output) sendLocked(b []byte, give bool) (kept bool) {
+func (o *sendBuffer) sendLocked(b []byte, give bool, loan *broker.Loan) (kept bool) {
 	if o.err != nil || len(b) == 0 {
 		return false
 	}
@@ -94,7 +95,8 @@ func (o *output) sendLocked(b []byte, give bool) (kept bool) {
 	if !o.sending {
 		n := o.writeNow(b)
 		o.sent += uint64(n)
-		if b = b[n:]; len(b) == 0 || o.err != nil {
+		b = b[n:]
+		if len(b) == 0 || o.err != nil {
 			return false
 		}
 		o.sending = true
@@ -102,7 +104,8 @@ func (o *output) sendLocked(b []byte, give bool) (kept bool) {
 	}
 	o.pending += len(b)
 	if give {
-		o.queue = append(o.queue, chunk{b, size})
+		size -= loan.Bytes()
+		o.queue = append(o.queue, chunk{b, size, loan})
 		o.hold(size)
 		return true
 	}
@@ -110,7 +113,7 @@ func (o *output) sendLocked(b []byte, give bool) (kept bool) {
 		last := len(o.queue) - 1
 		if last < 0 || len(o.queue[last].b) == cap(o.queue[last].b) {
 			size = min(max(len(b), quietBytes), writeMax)
-			o.queue = append(o.queue, chunk{make([]byte, 0, size), size})
+			o.queue = append(o.queue, chunk{b: make([]byte, 0, size), size: size})
 			o.hold(size)
 			last++
 		}
@@ -125,17 +128,18 @@ func (o *output) sendLocked(b []byte, give bool) (kept bool) {
 // chunk is a part of the queue of an output.
 type chunk struct {
 	b    []byte
-	size int // of the buffer that b keeps in memory
+	size int          // of the buffer that b keeps in memory, without the loan
+	loan *broker.Loan // or nil
 }
 
 // hold adds to the memory that the output holds. The caller must hold the lock.
-func (o *output) hold(bytes int) {
+func (o *sendBuffer) hold(bytes int) {
 	o.held += bytes
 	o.memory.Set(broker.PartOutput, o.held)
 }
 
 // writeNow writes as much as the kernel accepts without waiting. It returns the number of bytes.
-func (o *output) writeNow(b []byte) int {
+func (o *sendBuffer) writeNow(b []byte) int {
 	if o.raw == nil {
 		return 0
 	}
@@ -146,11 +150,11 @@ func (o *output) writeNow(b []byte) int {
 }
 
 // drain sends the queue until it is empty, or the client accepts nothing for too long.
-func (o *output) drain() {
+func (o *sendBuffer) drain() {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	for len(o.queue) > 0 && o.err == nil {
-		b, size := o.queue[0].b, o.queue[0].size
+		b, size, loan := o.queue[0].b, o.queue[0].size, o.queue[0].loan
 		o.queue[0] = chunk{}
 		o.queue = o.queue[1:]
 		for len(b) > 0 && o.err == nil {
@@ -161,6 +165,9 @@ func (o *output) drain() {
 			o.sent += uint64(n)
 			o.pending -= n
 			o.memory.Moved(n)
+			if n > 0 {
+				loan.Moved()
+			}
 			o.least = min(o.least, o.pending)
 			if err != nil {
 				o.err = err
@@ -168,6 +175,9 @@ func (o *output) drain() {
 			o.changed.Broadcast()
 		}
 		o.hold(-size)
+		if o.err == nil { // otherwise it ends with the account, which logs it
+			loan.Repay()
+		}
 		o.changed.Broadcast()
 	}
 	o.sending, o.queue = false, nil
@@ -180,7 +190,7 @@ func (o *output) drain() {
 	_ = Plain(o.nc).SetWriteDeadline(time.Time{}) // otherwise the next send would fail
 }
 
-func (o *output) write(b []byte) (int, error) {
+func (o *sendBuffer) write(b []byte) (int, error) {
 	if o.secure {
 		return o.nc.Write(b)
 	}
@@ -189,7 +199,7 @@ func (o *output) write(b []byte) (int, error) {
 
 // writeSome writes to a socket until client-write-timeout. It may write only a part of b without an error. There is
 // also no error if the client has sent something recently, because it may read only after it has sent everything.
-func (o *output) writeSome(nc net.Conn, b []byte) (int, error) {
+func (o *sendBuffer) writeSome(nc net.Conn, b []byte) (int, error) {
 	timeout := o.timeout()
 	if err := nc.SetWriteDeadline(time.Now().Add(timeout)); err != nil {
 		return 0, err
@@ -206,7 +216,7 @@ func (o *output) writeSome(nc net.Conn, b []byte) (int, error) {
 
 // await waits until at most limit bytes are pending. It always returns: either the client accepts data within
 // client-write-timeout, or the output fails.
-func (o *output) await(limit int) error {
+func (o *sendBuffer) await(limit int) error {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	for o.pending > limit && o.err == nil {
@@ -215,8 +225,9 @@ func (o *output) await(limit int) error {
 	return o.err
 }
 
-// awaitFreed is await, and also waits for large buffers that are partly sent, because they keep all their memory.
-func (o *output) awaitFreed(limit int) error {
+// awaitFreed waits until at most limit bytes are pending. It also waits for large buffers that are partly sent, because they keep
+// all their memory.
+func (o *sendBuffer) awaitFreed(limit int) error {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	tooMuch := func() bool { return o.pending > limit || o.held > limit+2*writeMax }
@@ -227,7 +238,7 @@ func (o *output) awaitFreed(limit int) error {
 }
 
 // fail ends the output with an error, unless it has already ended.
-func (o *output) fail(err error) {
+func (o *sendBuffer) fail(err error) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	if o.err == nil {
@@ -238,7 +249,7 @@ func (o *output) fail(err error) {
 
 // finish waits until the goroutine has ended. Before the call, everything must be sent, or the socket must be shut
 // down.
-func (o *output) finish() {
+func (o *sendBuffer) finish() {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	for o.sending {
@@ -247,21 +258,21 @@ func (o *output) finish() {
 }
 
 // failed returns the error that ended the output, or nil.
-func (o *output) failed() error {
+func (o *sendBuffer) failed() error {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	return o.err
 }
 
 // progress returns how many bytes the kernel has accepted, and how many are pending.
-func (o *output) progress() (sent uint64, pending int) {
+func (o *sendBuffer) progress() (sent uint64, pending int) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	return o.sent, o.pending
 }
 
 // backlog returns how many bytes are pending now, and the minimum since the last call.
-func (o *output) backlog() (least, pending int) {
+func (o *sendBuffer) backlog() (least, pending int) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	least, o.least = min(o.least, o.pending), o.pending
@@ -274,10 +285,11 @@ const tlsRecord = 16 << 10
 // arrived returns how many bytes the client's kernel has acknowledged. If the system does not report this, it returns
 // what the local kernel has accepted. With TLS, the result may be too low, because TLS adds bytes, and the client can
 // read a record only when all of it has arrived.
-func (o *output) arrived() uint64 {
+func (o *sendBuffer) arrived() uint64 {
 	o.mu.Lock()
 	defer o.mu.Unlock()
-	if o.unacked = 0; o.tcp != nil {
+	o.unacked = 0
+	if o.tcp != nil {
 		_ = o.tcp.Control(o.ask)
 	}
 	left := uint64(o.unacked)

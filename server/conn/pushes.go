@@ -13,7 +13,7 @@ var (
 
 // checkPushes ends the output if the client reads too slowly what is pushed to it.
 func (c *Conn) checkPushes() error {
-	if c.s.Overrun() {
+	if c.s.Subscriber.Overrun() {
 		c.out.fail(errOverrun)
 		return errOverrun
 	}
@@ -21,7 +21,7 @@ func (c *Conn) checkPushes() error {
 		c.behindSince = time.Time{}
 		return nil
 	}
-	limit, now := c.s.OutputLimit(), time.Now()
+	limit, now := c.s.Out.OutputLimit(), time.Now()
 	least, pending := c.out.backlog()
 	if int64(least) <= limit.Soft || limit.Soft == 0 {
 		c.behindSince = time.Time{}
@@ -43,7 +43,7 @@ func (c *Conn) checkPushes() error {
 func (c *Conn) writeTimeout() time.Duration {
 	timeout := c.b.WriteTimeout()
 	if c.Client.Subscribed() {
-		timeout = max(timeout, time.Duration(c.s.OutputLimit().SoftSeconds)*time.Second)
+		timeout = max(timeout, time.Duration(c.s.Out.OutputLimit().SoftSeconds)*time.Second)
 	}
 	return timeout
 }

@@ -21,6 +21,6 @@ func Answer(b *broker.Broker, commands *session.Commands, q *ask.Question) {
 					"client", client.Addr, "panic", p, "stack", string(debug.Stack()))
 			}
 		}()
-		return session.AnswerInquiry(b, commands, client, request)
+		return session.AnswerFanOut(b, commands, client, request)
 	})
 }

@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"github.com/disqo/disqo/server/broker"
-	"github.com/disqo/disqo/server/session"
+	"github.com/disqo/disqo/server/session/output"
 )
 
 // receipt records since when a client's kernel has acknowledged no data. TCP_USER_TIMEOUT cannot do this, because it
@@ -43,7 +43,7 @@ const askFirst = 32
 // A client that fetches in batches reaches askFirst with every few replies. So up to maxSkipped checks are skipped below askAlways jobs.
 const (
 	maxSkipped = 12
-	askAlways  = session.UsualUnconfirmed
+	askAlways  = output.UsualUnconfirmed
 )
 
 // wantsReceipt is called once for each write of replies. It reports whether to call confirm.
@@ -58,9 +58,9 @@ func (c *Conn) wantsReceipt(unconfirmed int) bool {
 // confirm removes the jobs that have arrived from the list of unconfirmed jobs.
 func (c *Conn) confirm(now time.Time) {
 	arrived := c.out.arrived()
-	c.s.Confirm(arrived)
-	c.confirmAt, c.skippedChecks = max(askFirst, 2*c.s.Unconfirmed()), 0
-	c.receipt.note(now, arrived, c.s.Unconfirmed() > 0)
+	c.s.Out.Confirm(arrived)
+	c.confirmAt, c.skippedChecks = max(askFirst, 2*c.s.Out.Unconfirmed()), 0
+	c.receipt.note(now, arrived, c.s.Out.Unconfirmed() > 0)
 }
 
 // popCheckEvery is the least time between two checks of a connection that pops all the time. Each is a system call.
@@ -68,7 +68,7 @@ const popCheckEvery = time.Millisecond
 
 // confirmPops checks whether popped jobs have arrived. Call it when the client sends something: then they probably have.
 func (c *Conn) confirmPops(now time.Time) {
-	if c.s.Pops() > 0 && now.Sub(c.receiptChecked) >= popCheckEvery {
+	if c.s.Out.Pops() > 0 && now.Sub(c.receiptChecked) >= popCheckEvery {
 		c.receiptChecked = now
 		c.confirm(now)
 	}
@@ -88,7 +88,7 @@ func (c *Conn) nextReceipt() time.Time {
 		last = c.receiptChecked
 	}
 	pause := c.b.WriteTimeout() / receiptChecks
-	if c.s.Pops() > 0 {
+	if c.s.Out.Pops() > 0 {
 		pause = min(pause, max(popCheckAfter, last.Sub(c.receipt.since)))
 	}
 	return last.Add(pause)

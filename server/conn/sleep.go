@@ -90,7 +90,7 @@ func (c *Conn) await() error {
 				return err
 			}
 			if !c.s.WaitsForCopies() {
-				c.s.Sent(0, quietBytes)
+				c.s.Out.Sent(0, quietBytes)
 				c.dec.Release()
 				c.countMemory()
 			}
@@ -104,8 +104,8 @@ func (c *Conn) await() error {
 	}
 }
 
-// settle is Session.Settle. It fails if the client has left while a command waited; closing the session returns its jobs.
-// The socket is asked last, because a job may arrive at any moment.
+// settle completes the commands whose wait is over, and reports whether the connection can go on. It fails if the client has left
+// while a command waited; closing the session returns its jobs. The socket is asked last, because a job may arrive at any moment.
 func (c *Conn) settle() (progress bool, err error) {
 	if c.stalk != nil {
 		return c.stalk.Settle(c.eof), nil
@@ -146,7 +146,7 @@ func (c *Conn) deadline() (at time.Time, why error) {
 		sooner(c.nextReceipt(), nil)
 	}
 	if !c.behindSince.IsZero() {
-		sooner(c.behindSince.Add(time.Duration(c.s.OutputLimit().SoftSeconds)*time.Second), nil)
+		sooner(c.behindSince.Add(time.Duration(c.s.Out.OutputLimit().SoftSeconds)*time.Second), nil)
 	}
 	if c.large() {
 		after(c.lastRead, quietAfter, nil)
@@ -160,14 +160,14 @@ func (c *Conn) deadline() (at time.Time, why error) {
 	if !c.commandStart.IsZero() {
 		after(c.commandStart, cfg.CommandTimeout, errCommandTimeout)
 	}
-	if cfg.Timeout > 0 && !c.s.GetsPushes() {
+	if cfg.Timeout > 0 && !c.s.Subscriber.GetsPushes() {
 		if _, pending := c.out.progress(); pending == 0 && !c.holdsJobs() && !c.s.Owes() {
 			after(c.lastRead, cfg.Timeout, errIdle)
 		} else if pending == 0 {
 			after(time.Now(), cfg.Timeout, nil) // then its jobs may be done
 		}
 	}
-	if !c.s.Authenticated(cfg) {
+	if !c.s.Access.Authenticated(cfg) {
 		after(c.lastRead, cfg.AuthTimeout, errUnauthenticated)
 	}
 	if c.mayBeClosed {
@@ -225,7 +225,8 @@ func (c *Conn) space() []byte {
 	if c.eof || c.s.Closing || inputFull {
 		return nil
 	}
-	if c.reserveInput(); c.Client.Memory.Evicted() {
+	c.reserveInput()
+	if c.Client.Memory.Evicted() {
 		return nil
 	}
 	return c.dec.Space()
@@ -263,7 +264,8 @@ func (c *Conn) receive() (got bool, err error) {
 
 // addInput adds n bytes of input that were read into space.
 func (c *Conn) addInput(n int) {
-	if c.dec.Fill(n); c.reserved > 0 {
+	c.dec.Fill(n)
+	if c.reserved > 0 {
 		c.Client.Memory.Moved(n)
 	}
 	now := time.Now()
@@ -334,7 +336,8 @@ func (c *Conn) runAndReply(drained bool) bool {
 			return false
 		}
 		var progress bool
-		if progress, c.readErr = c.settle(); !progress {
+		progress, c.readErr = c.settle()
+		if !progress {
 			return c.readErr == nil && !waits
 		}
 	}

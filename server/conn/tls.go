@@ -18,7 +18,7 @@ const handshakeTimeout = 5 * time.Second
 func TLS(nc net.Conn, config *tls.Config) net.Conn { return tls.Server(&wholeWrites{Conn: nc}, config) }
 
 // wholeWrites is the socket under TLS. TLS cannot continue after a deadline has interrupted a write. So Write returns
-// only when everything is written, or when output.writeSome gives up.
+// only when everything is written, or when sendBuffer.writeSome gives up.
 type wholeWrites struct {
 	net.Conn
 	writeSome atomic.Pointer[func(nc net.Conn, b []byte) (int, error)] // if nil, writes end at the deadline of SetWriteDeadline

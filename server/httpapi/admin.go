@@ -16,9 +16,19 @@ func (g gateway) nodes(w http.ResponseWriter, r *http.Request) {
 		"self": map[string]any{
 			"id": f.ID, "address": f.Address, "zone": f.Zone, "version": f.Version, "uptimeSeconds": int64(f.Uptime.Seconds()), "memoryUsedBytes": f.MemoryUsed, "memoryMaxBytes": f.MemoryMax,
 			"leaving": f.Leaving, "loading": f.Loading, "jobsWithTooFewCopies": f.LostCopies.TooFew, "jobsCopiedAgain": f.LostCopies.Repaired,
+			"admission": newAdmissionFrame(f.Admission),
 		},
-		"peers": newPeerFrames(f.Peers), "leader": f.Leader,
+		"peers": newPeerFrames(f.Peers), "leader": f.Leader, "unjoined": f.Unjoined,
 	})
+}
+
+// canStop handles GET /v1/canstop.
+func (g gateway) canStop(w http.ResponseWriter, r *http.Request) {
+	if _, err := g.callOne(r, newCommand("CLUSTER", "CANSTOP")); err != nil {
+		writeError(w, err)
+		return
+	}
+	writeJSON(w, http.StatusOK, map[string]any{"canStop": true})
 }
 
 // clients handles GET /v1/clients.

@@ -6,7 +6,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/disqo/disqo/server/stats"
+	"github.com/disqo/disqo/server/node/stats"
 	"github.com/disqo/disqo/store"
 )
 
@@ -124,7 +124,8 @@ func (b *broadcaster) subscribe(scope Scope) *subscriber {
 	}
 	from, isNew := b, false
 	if scope.limited() {
-		if isNew = b.parts[scope.Rules] == nil; isNew {
+		isNew = b.parts[scope.Rules] == nil
+		if isNew {
 			b.parts[scope.Rules] = b.narrowed(scope)
 		}
 		from = b.parts[scope.Rules]
@@ -205,7 +206,8 @@ func (b *broadcaster) refresh(sampled bool) *frame {
 		b.sumFlows(out)
 	} else {
 		b.total.updateRates(&f.Jobs, 1, since, now)
-		if b.node.In, b.node.Out = b.total.frame.In, b.total.frame.Out; sampled {
+		b.node.In, b.node.Out = b.total.frame.In, b.total.frame.Out
+		if sampled {
 			total := b.total.nextSample(f.Jobs.Jobs[store.ClassQueued], b.node.Retrying, sum, b.isSettled())
 			b.total.record(out, total)
 			b.day.add(f.Now, total, samples, b.broker.Totals, b.isSettled())
@@ -252,7 +254,8 @@ func (b *broadcaster) refreshQueues(out *frame, queues []store.QueueStat, cluste
 			totals = b.broker.Totals(q.Name)
 		}
 		var total *stats.Queue
-		if t.frame.Cluster, t.frame.FailingSince = (clusterFrame{}), totals.FailingSince(clusterNow); cluster != nil {
+		t.frame.Cluster, t.frame.FailingSince = (clusterFrame{}), totals.FailingSince(clusterNow)
+		if cluster != nil {
 			total, t.frame.Cluster = &totals, newClusterFrame(&totals)
 		}
 		t.frame.setWaitsFor(q, total)

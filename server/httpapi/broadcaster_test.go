@@ -13,7 +13,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/disqo/disqo/server/stats"
+	"github.com/disqo/disqo/server/node/stats"
 	"github.com/disqo/disqo/store"
 )
 
@@ -55,8 +55,11 @@ func (s *fakeBroker) EachQueue(do func(*store.QueueStat)) {
 		do(&q)
 	}
 }
-func (s *fakeBroker) Scope(Login) Scope { return Scope{} }
-func (s *fakeBroker) Dashboard() string { return "ro" }
+func (s *fakeBroker) Scope(Login) Scope   { return Scope{} }
+func (s *fakeBroker) Dashboard() string   { return "ro" }
+func (s *fakeBroker) CoversCluster() bool { return false }
+
+func (s *fakeBroker) MissesNodes() bool { return false }
 func (s *fakeBroker) MaxJob() int64     { return 1 }
 
 func (s *fakeBroker) Totals(string) stats.Queue          { return stats.Queue{} }
@@ -65,9 +68,9 @@ func (s *fakeBroker) Rules(string) *store.Rules          { return nil }
 func (s *fakeBroker) HiddenBy(string) (string, []string) { return "", nil }
 func (s *fakeBroker) MayChangeSettings(Login) bool       { return false }
 
-func (s *fakeBroker) Broadcasts(string) bool              { return false }
-func (s *fakeBroker) SetBroadcasts(string, bool) error    { return nil }
-func (s *fakeBroker) Check(Login, string, [][]byte) error { return nil }
+func (s *fakeBroker) Broadcasts(string) bool                          { return false }
+func (s *fakeBroker) SetBroadcasts(Login, string, string, bool) error { return nil }
+func (s *fakeBroker) Check(Login, string, [][]byte) error             { return nil }
 
 func (s *fakeBroker) Login(string, string, string) Login { return nil }
 

@@ -4,7 +4,7 @@ import (
 	"context"
 	"fmt"
 
-	"github.com/disqo/disqo/server/stats"
+	"github.com/disqo/disqo/server/node/stats"
 	"github.com/disqo/disqo/store"
 )
 
@@ -47,12 +47,16 @@ type Broker interface {
 	MayChangeSettings(login Login) bool
 	// Dashboard returns which pages there are: "yes", "ro" (without buttons) or "no".
 	Dashboard() string
+	// CoversCluster reports whether command-scope is cluster.
+	CoversCluster() bool
+	// MissesNodes reports whether some node does not answer, and may come back with jobs.
+	MissesNodes() bool
 	// MaxJob returns the size of the largest body of a job in bytes.
 	MaxJob() int64
 	// Broadcasts reports whether all readers of a queue get each of its elements. SetBroadcasts changes that, also for
 	// the time after a restart. See reader.
 	Broadcasts(queue string) bool
-	SetBroadcasts(queue string, all bool) error
+	SetBroadcasts(who Login, from, queue string, all bool) error
 	// Check returns the error with which Call would refuse a command before it does anything, for example because the
 	// user lacks a permission.
 	Check(login Login, from string, command [][]byte) error

@@ -1,6 +1,7 @@
 package httpapi
 
 import (
+	"cmp"
 	"net/http"
 	"time"
 )
@@ -23,13 +24,17 @@ func (g gateway) runJobs(w http.ResponseWriter, r *http.Request) { g.bulk(w, r, 
 
 func (g gateway) bulk(w http.ResponseWriter, r *http.Request, command string) {
 	ids, err := readIDs(w, r)
+	var nodes reach
+	if err == nil {
+		nodes, err = reachOf(parameters(r))
+	}
 	var count int64
 	var silent silentNodes
 	if err == nil && command == "ENQUEUE" {
 		ids, err = g.delayedOf(r, ids, &silent)
 	}
 	if err == nil && len(ids) > 0 {
-		count, err = g.change(r, append(append(newCommand(command), newCommand(ids...)...), []byte("CLUSTER")), &silent)
+		count, err = g.change(r, cmp.Or(nodes, allNodes).addTo(append(newCommand(command), newCommand(ids...)...)), &silent)
 	}
 	if err != nil {
 		writeError(w, err)

@@ -9,14 +9,85 @@ import (
 	"strings"
 )
 
-// With cluster=true, a route runs its command with the option CLUSTER. If a node does not answer, the route answers with
-// what the others have said, and lists the silent nodes in the field incomplete.
+// The parameters cluster and local become the options CLUSTER and LOCAL. Without them, the directive command-scope decides. If a node
+// does not answer, the route answers with what the others have said, and lists the silent nodes in the field incomplete.
 
-// withCluster adds CLUSTER to a command if the parameter cluster is true.
+// reach is the option that says which nodes a command covers.
+type reach string
+
+const (
+	usualNodes reach = "" // as command-scope says
+	thisNode   reach = "LOCAL"
+	allNodes   reach = "CLUSTER"
+	broadcast  reach = "bcast" // allNodes for PAUSE and QPURGE, in the spelling that a leader of version 0.4 knows
+)
+
+// reachOf returns what the parameters ask for. The route has checked which of them it takes.
+func reachOf(p map[string]string) (reach, error) {
+	asked, first := usualNodes, ""
+	for _, name := range [...]string{"cluster", "bcast", "local"} {
+		if _, given := p[name]; !given {
+			continue
+		}
+		on, err := boolParameter(p, name, false)
+		if err != nil {
+			return "", err
+		}
+		named := allNodes
+		if on == (name == "local") {
+			named = thisNode
+		}
+		switch {
+		case asked == usualNodes, asked == named:
+			asked, first = named, name
+		case name == "local":
+			return "", badRequest("%s and local contradict each other; give one of them", first)
+		default:
+			return "", badRequest("cluster and bcast mean the same; give one of them")
+		}
+	}
+	return asked, nil
+}
+
+// addTo returns a command with the option.
+func (n reach) addTo(cmd [][]byte) [][]byte {
+	if n == usualNodes {
+		return cmd
+	}
+	return append(cmd, []byte(n))
+}
+
+// isUnified reports whether a request gets the answer that a single node with all jobs would give.
+func (g gateway) isUnified(n reach) bool { return n != thisNode && g.broker.CoversCluster() }
+
+// option returns the option for a command that may be forwarded. It leaves out a needless LOCAL, which a leader of version 0.4 refuses.
+func (g gateway) option(n reach) reach {
+	if n == thisNode && !g.broker.CoversCluster() {
+		return usualNodes
+	}
+	return n
+}
+
+// withReach adds the option that the parameters ask for to a scan.
+func withReach(cmd [][]byte, p map[string]string) ([][]byte, error) {
+	nodes, err := reachOf(p)
+	return nodes.addTo(cmd), err
+}
+
+// callInScope runs a command at the nodes that the parameters ask for.
+func (g gateway) callInScope(r *http.Request, cmd [][]byte) (any, error) {
+	nodes, err := reachOf(parameters(r))
+	if err != nil {
+		return nil, err
+	}
+	return g.callOne(r, g.option(nodes).addTo(cmd))
+}
+
+// withCluster is withReach for a command that does not take LOCAL.
 func withCluster(cmd [][]byte, p map[string]string) ([][]byte, error) {
-	cluster, err := boolParameter(p, "cluster", false)
-	if cluster {
-		cmd = append(cmd, []byte("CLUSTER"))
+	nodes, err := reachOf(p)
+	if nodes == allNodes {
+		cmd = nodes.addTo(cmd)
 	}
 	return cmd, err
 }
@@ -56,6 +127,19 @@ func (s *silentNodes) cut(reply any) []any {
 		return list[:len(list)-1]
 	}
 	return list
+}
+
+// cutFields is cut for names and values. With CLUSTER, an extra element names the silent nodes, and otherwise the last field does.
+func (s *silentNodes) cutFields(reply any) any {
+	list, _ := reply.([]any)
+	if len(list)%2 == 1 {
+		return s.cut(list)
+	}
+	if text, ok := valueOf(list, "incomplete").([]byte); ok {
+		s.add(string(text))
+		return list[:len(list)-2]
+	}
+	return reply
 }
 
 // mark adds the field incomplete to an answer if there are silent nodes.

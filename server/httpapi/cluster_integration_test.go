@@ -54,12 +54,68 @@ func TestClusterOverHTTP(t *testing.T) {
 	require.Equal(t, map[string]any{"count": 1.0, "incomplete": silent}, s.postJSON(200, "/v1/jobs:delete", map[string]any{"ids": []string{active, queued}}))
 }
 
+// The first node holds none of the jobs, and no request waits for the totals.
+func TestClusterScopeOverHTTP(t *testing.T) {
+	t.Parallel()
+	nodes := servertest.Cluster(t, 3, "--http-port", "0", "--command-scope", "cluster")
+	s, c := &site{t: t, c: nodes[0].Dial(t)}, nodes[1].Dial(t)
+	add := func(queue string) string { return c.Job(queue, "x", "REPLICATE", "1") }
+	get := func(path, name string) any { return field(s.must(200, "GET", path, ""), name) }
+	post := func(path string) any { return s.must(200, "POST", path, "") }
+	queued := add("q")
+	c.Do("BURY", add("q"))
+
+	for path, name := range map[string]string{"/v1/queues?": "queues", "/v1/jobs?state=queued&": "jobs", "/v1/queues/q/reasons?": "reasons"} {
+		require.Len(t, s.list(path, name), 1, path)
+		require.Empty(t, s.list(path+"local=true", name), path)
+		require.Empty(t, s.list(path+"cluster=false", name), path)
+		s.must(400, "GET", path+"local=true&cluster=true", "")
+	}
+	require.Equal(t, []any{1.0, 1.0, 1.0}, []any{get("/v1/queues/q", "len"), field(get("/v1/queues/q", "cluster"), "dead"), get("/stats/q", "len")})
+	require.Len(t, get("/v1/queues/q/jobs:peek", "jobs"), 1)
+	require.Empty(t, get("/v1/queues/q/jobs:peek?local=true", "jobs"))
+	require.Equal(t, "queued", get("/v1/jobs/"+queued, "state"))
+	s.must(404, "GET", "/v1/jobs/"+queued+"?local=true", "")
+	s.must(404, "GET", "/v1/queues/unknown", "")
+
+	require.Equal(t, map[string]any{"count": 0.0}, s.postJSON(200, "/v1/jobs:delete?local=true", map[string]any{"ids": []string{queued}}))
+	require.Equal(t, map[string]any{"changed": 0.0}, post("/v1/queues/q:kick?local=true"))
+	require.Equal(t, map[string]any{"changed": 1.0}, post("/v1/queues/q:kick"))
+	post("/v1/queues/q:pause?direction=out")
+	require.Equal(t, 0.0, get("/v1/queues/q?local=true", "len"))
+	post("/v1/queues/q:resume?local=true")
+	require.Equal(t, "+out\r\n", c.Do("PAUSE", "q", "state", "LOCAL"))
+	post("/v1/queues/q:resume")
+	require.Equal(t, map[string]any{"changed": 0.0}, post("/v1/queues/q:purge?local=true"))
+	require.Equal(t, map[string]any{"changed": 2.0}, post("/v1/queues/q:purge"))
+	add("purged")
+	require.Equal(t, 1.0, field(s.must(200, "DELETE", "/q/purged", ""), "status"))
+	add("far")
+	s.must(204, "POST", "/v1/queues/far/jobs:get?local=true", "")
+
+	add("left")
+	fetched := add("fetched")
+	silent := []any{nodes[2].Dial(t).Self().ID}
+	nodes[2].Stop(t)
+	for _, path := range []string{"/v1/jobs", "/v1/queues", "/v1/workers", "/v1/queues/left", "/v1/queues/left/times", "/v1/queues/left/jobs:peek"} {
+		require.Equal(t, silent, get(path, "incomplete"), path)
+	}
+	for _, path := range []string{"/v1/queues", "/v1/workers", "/v1/queues/left/times"} {
+		require.Nil(t, get(path+"?local=true", "incomplete"), path)
+	}
+	require.Equal(t, "roundrobin", get("/p/left", "value"))
+	require.Equal(t, []any{fetched}, column(post("/v1/queues/fetched/jobs:get"), "id"))
+	require.Equal(t, silent, field(s.must(503, "GET", "/v1/queues/unknown", ""), "incomplete"))
+	require.Equal(t, silent, field(s.must(503, "POST", "/v1/queues/q:pause", ""), "incomplete"))
+	require.Equal(t, map[string]any{"changed": 1.0, "incomplete": silent}, post("/v1/queues/left:purge"))
+}
+
 // follower returns a node of a new cluster that is not its leader.
 func follower(t *testing.T) *site {
 	t.Helper()
 	nodes := servertest.Cluster(t, 2, "--http-port", "0")
 	a, b := nodes[0].Dial(t), nodes[1].Dial(t)
-	servertest.Until(t, "both know the leader", patience, func() bool {
+	servertest.Until(t, "both know the leader", testTimeout, func() bool {
 		leader := a.ClusterInfo("cluster_leader")
 		return len(leader) == len(a.Self().ID) && leader == b.ClusterInfo("cluster_leader")
 	})

@@ -69,7 +69,10 @@ func getOptions(p map[string]string) (options []string, held bool, err error) {
 func (g gateway) get(w http.ResponseWriter, r *http.Request) {
 	p := parameters(r)
 	options, held, err := getOptions(p)
-	wait := time.Duration(0)
+	nodes, wait := usualNodes, time.Duration(0)
+	if err == nil {
+		nodes, err = reachOf(p)
+	}
 	if value, given := p["wait"]; given && err == nil {
 		wait, err = parseDuration(value, waitMax)
 	}
@@ -78,6 +81,9 @@ func (g gateway) get(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	cmd := newCommand("GETJOB", "NOHANG")
+	if nodes == thisNode {
+		cmd = g.option(nodes).addTo(cmd)
+	}
 	if wait > 0 {
 		cmd = newCommand("GETJOB", "TIMEOUT", strconv.FormatInt(wait.Milliseconds(), 10))
 	}

@@ -1,5 +1,5 @@
 // Package httpapi is the HTTP interface of a broker: health checks, metrics, jobs as JSON, the protocol of RestMQ, and
-// a dashboard. It opens no sockets. The package server does that, and implements [Broker].
+// a dashboard. It opens no sockets. Package server does that, and package backend implements [Broker].
 //
 // Read in this order:
 //
@@ -12,7 +12,7 @@
 //	consume.go      get jobs; ack.go acknowledges them
 //	jobs.go         one job; bulk.go, queues.go, schedules.go, workers.go and admin.go have the other paths
 //	settings.go     settings, quotas and groups of queues; settings_json.go has the options of QSET as JSON
-//	scan.go         lists and searches
+//	scan.go         lists and searches; queues_largest.go sorts the queues by memory
 //	cluster.go      cluster=true, and nodes that do not answer
 //	metrics.go      the metrics for Prometheus
 //	broadcaster.go  events for the dashboard; event_frames.go has their JSON, scope.go limits them to a user's queues
@@ -23,7 +23,7 @@
 // # Add a metric
 //
 // Add a row to the table in metrics.go. If the number is not in [Stats] yet, add a field to it in stats.go, and set
-// the field where the package server implements [Broker]. Then consider whether docs/grafana.json or docs/alerts.yml
+// the field in backend/broker.go. Then consider whether docs/grafana.json or docs/alerts.yml
 // should use it.
 //
 // # Add a path

@@ -33,7 +33,8 @@ var errorEntries = map[string]struct{ meaning, advice string }{
 	"NOPROTO":    {"HELLO named an unsupported protocol version.", "Use 2 or 3."},
 	"NOREPL":     {"Too few nodes stored a copy in time. They may be unreachable, or short of memory or disk space.", "Retry. Use UNIQUE to avoid a duplicate, because the job may have been added."},
 	"NOSCHEDULE": {"No schedule has this name.", "List the names with SCHEDULES."},
-	"OOM":        {"The memory for jobs or for clients is nearly full.", "Retry later, or give the node more [memory](../operate/memory.md)."},
+	"NOTSAFE":    {"CLUSTER CANSTOP has found that no node should be stopped now.", "Wait, or act on the [reason](cluster.md#the-stop-check)."},
+	"OOM":        {"The memory for jobs or for clients is nearly full, or a queue exceeds its share (`maxmemory-fair`).", "Retry later, or give the node more [memory](../operate/memory.md)."},
 	"PAUSED":     {"The queue is paused for new jobs.", "Retry later, or resume it with [PAUSE](queue-commands.md#pause)."},
 	"TOOLATE":    {"WORKING came after half of the job's TTL.", "Send `WORKING id:token`, or use a longer TTL."},
 	"TRYAGAIN":   {"The leader is not ready, a node that is needed to find a job or check a permission does not answer, or too many acknowledgements are pending.", "Retry after a short wait. If the error persists, check CLUSTER NODES."},
@@ -46,7 +47,7 @@ var (
 	// codesOnlyInRESP belong to commands that no HTTP route runs.
 	codesOnlyInRESP = []string{"EXECABORT", "FAILED", "NOPROTO", "UNBLOCKED"}
 	// foldersWithoutReplies are the folders of the server whose strings are not RESP errors.
-	foldersWithoutReplies = []string{"beanstalk", "catalog", "config", "disqueaof", "testdata", "tests"}
+	foldersWithoutReplies = []string{"../beanstalk", "../command/catalog", "../config", "../testdata", "../tests"}
 	// notErrorCodes are the other upper-case words that strings begin with: commands, options and protocols.
 	notErrorCodes = strings.Fields(`ACL ADDJOB AUTH BACKOFF BURST CLIENT CLUSTER CONFIG DEBUG DELETE GET GROUPMAXJOBS MAXBYTES MAXJOBS
 		MAXTRIES ONEXPIRE OPTIONS ORDERED POST PROXY PSUBSCRIBE PUT SHUTDOWN SLOWLOG SUBSCRIBE TCP`)
@@ -78,11 +79,11 @@ func TestDocsErrors(t *testing.T) {
 func errorCodesInSource(t *testing.T) map[string]string {
 	t.Helper()
 	found := make(map[string]string)
-	require.NoError(t, filepath.WalkDir("..", func(path string, entry fs.DirEntry, err error) error {
+	require.NoError(t, filepath.WalkDir("..", func(path string, _ fs.DirEntry, err error) error {
 		switch {
 		case err != nil:
 			return err
-		case slices.Contains(foldersWithoutReplies, entry.Name()) && filepath.Dir(path) == "..":
+		case slices.Contains(foldersWithoutReplies, filepath.ToSlash(path)):
 			return filepath.SkipDir
 		case !strings.HasSuffix(path, ".go") || strings.HasSuffix(path, "_test.go"):
 			return nil

@@ -6,7 +6,7 @@ import (
 	"net/http"
 	"strings"
 
-	"github.com/disqo/disqo/server/fault"
+	"github.com/disqo/disqo/server/internal/fault"
 )
 
 // problem is an error with the HTTP status for the answer.
@@ -28,7 +28,7 @@ var statuses = map[string]int{
 	"PAUSED": http.StatusConflict, "MAXLEN": http.StatusConflict, "TOOLATE": http.StatusConflict, "OOM": http.StatusServiceUnavailable,
 	"MISCONF": http.StatusServiceUnavailable, "NOREPL": http.StatusServiceUnavailable, "LOADING": http.StatusServiceUnavailable,
 	"LEAVING": http.StatusServiceUnavailable, "TRYAGAIN": http.StatusServiceUnavailable, "INCOMPLETE": http.StatusServiceUnavailable,
-	"WRONGTYPE": http.StatusConflict,
+	"WRONGTYPE": http.StatusConflict, "NOTSAFE": http.StatusServiceUnavailable,
 }
 
 func (f Fault) problem() *problem {

@@ -6,7 +6,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/disqo/disqo/server/stats"
+	"github.com/disqo/disqo/server/node/admission"
+	"github.com/disqo/disqo/server/node/stats"
 	"github.com/disqo/disqo/store"
 )
 
@@ -75,15 +76,35 @@ type nodeFrame struct {
 	Blocked      int64          `json:"blocked"` // clients that wait for jobs
 	QueueCount   int            `json:"queueCount"`
 	Peers        []peerFrame    `json:"peers"`
+	Unjoined     bool           `json:"unjoined"`
 	Leader       string         `json:"leader"`               // its id; "" while there is none
 	TooFewCopies int            `json:"jobsWithTooFewCopies"` // that this node must copy
 	CopiedAgain  uint64         `json:"jobsCopiedAgain"`      // since the node started
 	Expired      []expiryFrame  `json:"expired,omitempty"`    // the latest first
 	Cluster      clusterFrame   `json:"cluster,omitzero"`     // all queues together
 
+	Admission admissionFrame `json:"admission"`
+
+	Drift map[string][]string `json:"configDiffers,omitempty"` // the ids of the peers that differ, by directive
+
 	Retrying int     `json:"retrying"` // in the cluster: the delayed jobs that have failed before
 	Done     float64 `json:"done"`     // in the cluster: deliveries per second, see rateSamples
 	Failed   float64 `json:"failed"`
+}
+
+// admissionFrame says how close a node is to refusing new jobs.
+type admissionFrame struct {
+	Refuses string `json:"refuses,omitempty"` // the cause; missing while the node accepts jobs
+	Used    int64  `json:"usedBytes"`
+	Limit   int64  `json:"limitBytes"` // where refusals begin; 0: no limit, or unknown
+}
+
+func newAdmissionFrame(state admission.State) admissionFrame {
+	f := admissionFrame{Used: state.Used, Limit: state.Limit}
+	if state.Cause != admission.None {
+		f.Refuses = state.Cause.String()
+	}
+	return f
 }
 
 // clusterFrame has the totals of a queue, or of all. It is missing if there is no other node.
@@ -97,6 +118,7 @@ type clusterFrame struct {
 	Consumers int64 `json:"consumers"`
 	In        int64 `json:"in"`
 	Out       int64 `json:"out"`
+	Memory    int64 `json:"memoryBytes"`      // including all copies
 	Nodes     int   `json:"nodes,omitempty"`  // that the totals include; only for all queues together
 	Queues    int   `json:"queues,omitempty"` // that exist; only for all queues together
 
@@ -106,7 +128,7 @@ type clusterFrame struct {
 func newClusterFrame(q *stats.Queue) clusterFrame {
 	return clusterFrame{
 		Queued: q.Queued, Active: q.Active, Delayed: q.Delayed, Retrying: q.Retrying, Dead: q.Dead,
-		Oldest: q.Oldest, Consumers: q.Consumers, In: q.InRate, Out: q.OutRate,
+		Oldest: q.Oldest, Consumers: q.Consumers, In: q.InRate, Out: q.OutRate, Memory: q.Memory,
 	}
 }
 
@@ -115,11 +137,13 @@ type peerFrame struct {
 	ID         string  `json:"id"`
 	Address    string  `json:"address"`
 	Zone       string  `json:"zone"`  // "" if it has none
-	State      string  `json:"state"` // up, suspect, unlinked, leaving or failed
+	State      string  `json:"state"` // up, silent, suspect, unlinked, leaving or failed
 	RoundTrip  float64 `json:"roundTripSeconds"`
 	Outbox     int     `json:"outboxBytes"`
 	MemoryUsed int64   `json:"memoryUsedBytes"` // 0: unknown
 	MemoryMax  int64   `json:"memoryMaxBytes"`
+
+	Admission admissionFrame `json:"admission"`
 }
 
 // queueFrame describes a queue. It has no age, because that would change with every event.
@@ -134,6 +158,7 @@ type queueFrame struct {
 	Dead      int          `json:"dead"`
 	Oldest    int64        `json:"oldest"`    // creation of the oldest queued job, Unix milliseconds; 0: there is none
 	Consumers int          `json:"consumers"` // consumers that wait for jobs
+	Memory    int64        `json:"memoryBytes"`
 	Pause     string       `json:"pause"`
 	In        float64      `json:"in"` // jobs per second
 	Out       float64      `json:"out"`
@@ -150,10 +175,17 @@ func newNodeFrame(f *Stats) nodeFrame {
 	n := nodeFrame{
 		ID: f.ID, Address: f.Address, Zone: f.Zone, Version: f.Version, Uptime: int64(f.Uptime.Seconds()), MemoryUsed: f.MemoryUsed, MemoryMax: f.MemoryMax,
 		Jobs: map[string]int{}, Clients: f.Connected, Blocked: f.Blocked, QueueCount: f.QueueCount, Peers: newPeerFrames(f.Peers),
-		TooFewCopies: f.LostCopies.TooFew, CopiedAgain: f.LostCopies.Repaired, Leader: f.Leader,
+		TooFewCopies: f.LostCopies.TooFew, CopiedAgain: f.LostCopies.Repaired, Leader: f.Leader, Admission: newAdmissionFrame(f.Admission),
 	}
 	for k, state := range states {
 		n.Jobs[state] = f.Jobs.Jobs[k]
+	}
+	n.Unjoined = f.Unjoined
+	n.Drift = map[string][]string{}
+	for directive, peers := range f.Drift {
+		if len(peers) > 0 {
+			n.Drift[directive] = peers
+		}
 	}
 	return n
 }
@@ -164,6 +196,7 @@ func newPeerFrames(peers []Peer) []peerFrame {
 		f := peerFrame{ID: p.ID, Address: p.Address, Zone: p.Zone, State: p.state()}
 		if p.State.Linked && !p.Failed { // otherwise these numbers are old
 			f.RoundTrip, f.Outbox, f.MemoryUsed, f.MemoryMax = p.State.RTT.Seconds(), p.State.Outbox, p.State.MemoryUsed, p.State.MemoryMax
+			f.Admission = newAdmissionFrame(p.Admission)
 		}
 		list = append(list, f)
 	}
@@ -177,6 +210,8 @@ func (p *Peer) state() string {
 		return "failed"
 	case p.State.Suspect:
 		return "suspect"
+	case p.State.Linked && p.State.Stale:
+		return "silent"
 	case p.Leaving:
 		return "leaving"
 	case !p.State.Linked:
@@ -190,11 +225,13 @@ func (f *queueFrame) set(q *store.QueueStat) {
 	jobs := &q.Counts.Jobs
 	f.Live, f.Queued, f.Active, f.Delayed, f.Dead = q.Live, jobs[store.ClassQueued], jobs[store.ClassActive], jobs[store.ClassDelayed], jobs[store.ClassDead]
 	f.Oldest, f.Consumers, f.Pause, f.Retrying = q.Oldest/int64(time.Millisecond), q.Blocked, q.Pause.String(), q.Retrying
+	f.Memory = q.Memory
 }
 
 // setWaitsFor notes why the jobs of a queue wait. total has its totals, or is nil if there is no other node.
 func (f *queueFrame) setWaitsFor(q *store.QueueStat, total *stats.Queue) {
-	if f.WaitsFor = q.Obstacle.String(); total != nil {
+	f.WaitsFor = q.Obstacle.String()
+	if total != nil {
 		f.WaitsFor = total.WaitsFor()
 	}
 	if f.WaitsFor == "none" {

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/disqo/disqo/server/stats"
+	"github.com/disqo/disqo/server/node/stats"
 	"github.com/disqo/disqo/store"
 )
 

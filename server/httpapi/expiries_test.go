@@ -33,7 +33,8 @@ func TestExpiriesOfManyQueues(t *testing.T) {
 	b := &fakeBroker{}
 	b.f.Queues = make([]store.QueueStat, QueuesMax+2*expiriesMax)
 	for i := range b.f.Queues {
-		if b.f.Queues[i].Name = strconv.Itoa(i); i >= QueuesMax {
+		b.f.Queues[i].Name = strconv.Itoa(i)
+		if i >= QueuesMax {
 			b.f.Queues[i].Counts.Events[store.EventExpired] = 1
 			b.f.Jobs.Events[store.EventExpired]++
 		}

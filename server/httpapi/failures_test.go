@@ -20,7 +20,8 @@ func TestFailuresOverHTTP(t *testing.T) {
 	for i := range 4 {
 		id := s.add("q", "mail", "")
 		s.must(200, "POST", "/v1/queues/q/jobs:get", "")
-		if failed = append(failed, id); i%2 == 0 {
+		failed = append(failed, id)
+		if i%2 == 0 {
 			s.must(200, "POST", "/v1/jobs/"+url.PathEscape(id)+":nack?delay=600&reason="+url.QueryEscape(trace), "")
 		} else {
 			s.postJSON(200, "/v1/jobs:ack", map[string]any{"nack": []any{map[string]any{"id": id, "delay": 600, "reason": trace}}})

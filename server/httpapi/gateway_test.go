@@ -149,7 +149,7 @@ func TestGatewayWait(t *testing.T) {
 		_, v := s.send("POST", "/v1/jobs/"+id+":wait?wait=20s", "", "")
 		answer <- v
 	}()
-	servertest.Until(t, "it waits", servertest.Patience, func() bool { return strings.HasSuffix(s.c.Do("PUBSUB", "NUMSUB", "disqo:job:"+id), ":1\r\n") })
+	servertest.Until(t, "it waits", servertest.Timeout, func() bool { return strings.HasSuffix(s.c.Do("PUBSUB", "NUMSUB", "disqo:job:"+id), ":1\r\n") })
 	s.must(204, "DELETE", "/v1/jobs/"+id, "")
 	require.Equal(t, map[string]any{"outcome": "done"}, <-answer)
 	require.Equal(t, map[string]any{"outcome": "gone"}, s.must(200, "POST", "/v1/jobs/"+id+":wait", ""))

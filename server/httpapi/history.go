@@ -8,7 +8,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/disqo/disqo/server/stats"
+	"github.com/disqo/disqo/server/node/stats"
 )
 
 // The history of a day condenses the samples of the broadcaster into steps. It has the numbers of the whole cluster, and its steps begin
@@ -19,9 +19,9 @@ const (
 	dayQueuesMax = 500
 
 	// If there are too many busy queues, their order changes with each sample. So only the most urgent ones replace another at once.
-	// The others replace one that has not been among the first dayQueuesMax for dayPatience.
+	// The others replace one that has not been among the first dayQueuesMax for dayIdleMax.
 	dayUrgentMax = 100
-	dayPatience  = time.Hour
+	dayIdleMax   = time.Hour
 )
 
 // step has the sums of the samples in a dayStep, and the most jobs that any of them had.
@@ -104,7 +104,8 @@ func (d *dayHistory) admit(listed []queueSample) {
 		if q.sample == (sample{}) || wanted == dayQueuesMax {
 			continue
 		}
-		switch wanted++; {
+		wanted++
+		switch {
 		case d.queues[q.queue] != nil:
 			d.queues[q.queue].wantedAt = d.at
 		case wanted <= dayUrgentMax:
@@ -114,7 +115,7 @@ func (d *dayHistory) admit(listed []queueSample) {
 		}
 	}
 	d.begin(urgent, d.at)
-	d.begin(others, d.at-dayPatience.Milliseconds())
+	d.begin(others, d.at-dayIdleMax.Milliseconds())
 }
 
 // begin adds a series for each of some queues. If there is no room, they replace those that were last wanted before a time.

@@ -9,7 +9,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/disqo/disqo/server/stats"
+	"github.com/disqo/disqo/server/node/stats"
 )
 
 const sampleInterval = ticksPerSample * tickInterval
@@ -94,7 +94,7 @@ func TestHistoryKeepsTheUrgentQueues(t *testing.T) {
 	require.Equal(t, []int{dayUrgentMax, dayQueuesMax - dayUrgentMax}, []int{kept("new"), kept("old")})
 	require.EqualValues(t, 7, slices.Max(d.answer(d.queues["old99"]).Queued), "a queue that is not listed goes on")
 
-	d.add(now+5000+dayPatience.Milliseconds(), sample{}, busy("new", 900), noTotals, true)
+	d.add(now+5000+dayIdleMax.Milliseconds(), sample{}, busy("new", 900), noTotals, true)
 	require.Equal(t, []int{dayQueuesMax, 0}, []int{kept("new"), kept("old")})
 }
 

@@ -10,6 +10,7 @@ import (
 const (
 	errNoJob         Fault = "NOJOB this node does not know the job"
 	errNoJobAnywhere Fault = "NOJOB no node knows the job; only a job with KEEP stays after it has finished"
+	errOutOfReach    Fault = "TRYAGAIN no node that answers knows the job, and some node does not answer; CLUSTER NODES shows which"
 )
 
 // show handles GET /v1/jobs/{id}.
@@ -26,7 +27,8 @@ func (g gateway) show(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	job, body, result := jobObject(fields)
-	if putResult(job, result); withBody {
+	putResult(job, result)
+	if withBody {
 		putBody(job, body)
 	}
 	writeJSON(w, http.StatusOK, silent.mark(job))
@@ -34,22 +36,30 @@ func (g gateway) show(w http.ResponseWriter, r *http.Request) {
 
 // find returns the names and values of SHOW FULL, from this node or from the cluster, as the parameters say.
 func (g gateway) find(r *http.Request, id string, p map[string]string) (fields []any, silent silentNodes, err error) {
-	plain := newCommand("SHOW", id, "FULL")
-	cmd, err := withCluster(plain, p)
+	nodes, err := reachOf(p)
 	var v any
 	if err == nil {
-		v, err = g.callOne(r, cmd)
+		v, err = g.callOne(r, g.option(nodes).addTo(newCommand("SHOW", id, "FULL")))
 	}
-	switch fields, _ = v.([]any); {
-	case err != nil:
-	case fields == nil && len(cmd) > len(plain):
+	fields, _ = silent.cutFields(v).([]any)
+	switch {
+	case err != nil, fields != nil:
+	case nodes == allNodes, g.isUnified(nodes):
 		err = errNoJobAnywhere
-	case fields == nil:
+	default:
 		err = errNoJob
-	case len(fields)%2 == 1: // otherwise the last element is a value, which may be any text
-		fields = silent.cut(fields)
 	}
 	return fields, silent, err
+}
+
+// isOutOfReach reports whether only nodes that do not answer can have a job, so that 404 may be false. id may have a token.
+func (g gateway) isOutOfReach(r *http.Request, id string) bool {
+	if !g.broker.MissesNodes() {
+		return false
+	}
+	id, _, _ = strings.Cut(id, ":")
+	_, err := g.callOne(r, newCommand("SHOW", id, "CLUSTER"))
+	return new(silentNodes).addFrom(err)
 }
 
 func (g gateway) remove(w http.ResponseWriter, r *http.Request) {
@@ -60,6 +70,9 @@ func (g gateway) remove(w http.ResponseWriter, r *http.Request) {
 	v, err := g.callOne(r, cmd)
 	if err == nil && v == int64(0) {
 		err = Fault("NOJOB this node does not know the job, or it is done, or it was delivered again")
+		if g.isOutOfReach(r, r.PathValue("id")) {
+			err = errOutOfReach
+		}
 	}
 	if err != nil {
 		writeError(w, err)
@@ -91,6 +104,9 @@ func (g gateway) jobVerb(w http.ResponseWriter, r *http.Request) {
 	if err == nil && n == 0 && len(silent) == 0 { // the job is in the wrong state, or unknown
 		id, _, _ = strings.Cut(id, ":") // without a token
 		_, _, err = g.find(r, id, p)
+		if err == errNoJob && g.isOutOfReach(r, id) {
+			err = errOutOfReach
+		}
 	}
 	switch {
 	case err != nil:

@@ -71,7 +71,8 @@ func displayQueue(raw []byte) (name, key string) {
 // putName adds a name to an object, and its form in a path as keyField if that differs.
 func putName(m map[string]any, field, keyField string, raw []byte) {
 	shown, key := displayQueue(raw)
-	if m[field] = shown; key != "" {
+	m[field] = shown
+	if key != "" {
 		m[keyField] = key
 	}
 }
@@ -130,12 +131,13 @@ func jobObject(reply any) (job map[string]any, body, result []byte) {
 	return job, body, result
 }
 
-// listedJob is jobObject for lists, which have only the start of each body, result and reason.
+// listedJob converts a job for a listing. To keep that small, it has only the start of the body, result and reason.
 func listedJob(reply any) map[string]any {
 	job, body, result := jobObject(reply)
 	putBodyStart(job, body)
 	start := startOf(result)
-	if putResult(job, start); len(start) < len(result) {
+	putResult(job, start)
+	if len(start) < len(result) {
 		job["resultTruncated"] = true
 	}
 	if reason, _ := valueOf(reply, "reason").([]byte); len(reason) > bodyStartMax {
@@ -164,7 +166,8 @@ const bodyStartMax = 4096
 // putBodyStart adds the start of a body to a job.
 func putBodyStart(job map[string]any, raw []byte) {
 	start := startOf(raw)
-	if putBody(job, start); len(start) < len(raw) {
+	putBody(job, start)
+	if len(start) < len(raw) {
 		job["truncated"] = true
 	}
 	job["bodyBytes"] = len(raw)

@@ -3,6 +3,7 @@ package httpapi
 import (
 	"time"
 
+	"github.com/disqo/disqo/server/node/admission"
 	"github.com/disqo/disqo/server/node/persistence"
 	"github.com/disqo/disqo/store"
 )
@@ -62,6 +63,7 @@ var metrics = []metric{
 		emit(float64(q.Counts.Events[store.EventDone]), "done")
 		emit(float64(q.Counts.Events[store.EventFailed]), "failed")
 	}),
+	queueGauges("queue_memory_bytes", "Bytes that the jobs of a queue take at this node, including copies and finished jobs.", nil, func(q *store.QueueStat, emit emit) { emit(float64(q.Memory)) }),
 	queueGauges("queue_retrying_jobs", "Those of the delayed jobs of a queue that have failed before.", nil, func(q *store.QueueStat, emit emit) { emit(float64(q.Retrying)) }),
 	gauges("queue_failing", "1 if most recent deliveries of a queue in the whole cluster have failed; do not sum over nodes.", []string{"queue"}, func(s *scrape, emit emit) {
 		for i, failing := range s.failing {
@@ -96,6 +98,18 @@ var metrics = []metric{
 
 	gauge("memory_used_bytes", "Bytes accounted to jobs and queues.", func(s *scrape) float64 { return float64(s.MemoryUsed) }),
 	gauge("memory_max_bytes", "maxmemory; 0 is no bound.", func(s *scrape) float64 { return float64(s.MemoryMax) }),
+	gauge("admission_used_bytes", "Memory that counts against the limit for new jobs: all but finished jobs.", func(s *scrape) float64 { return float64(s.Admission.Used) }),
+	gauge("admission_limit_bytes", "Memory at which this node begins to refuse new jobs; 0 is no bound.", func(s *scrape) float64 { return float64(s.Admission.Limit) }),
+	gauges("refuses_new_jobs", "1 while this node refuses new jobs, for the most serious cause.", []string{"cause"}, func(s *scrape, emit emit) {
+		for _, cause := range admission.Causes {
+			emit(oneIf(s.Admission.Cause == cause), cause.String())
+		}
+	}),
+	counters("refusals_total", "Commands refused for lack of memory or disk space. A full leader counts a refusal as memory, and the node that forwarded the command as leader.", []string{"cause"}, func(s *scrape, emit emit) {
+		for _, cause := range admission.Causes {
+			emit(float64(s.Refusals[cause]), cause.String())
+		}
+	}),
 	gauges("client_memory_bytes", "Bytes that clients hold, by what they are for.", []string{"part"}, func(s *scrape, emit emit) {
 		for _, part := range s.ClientMemory {
 			emit(float64(part.Bytes), part.Name)
@@ -120,10 +134,16 @@ var metrics = []metric{
 	gauge("cluster_nodes", "Nodes of the cluster, this one included, dead ones too.", func(s *scrape) float64 { return float64(s.Known) }),
 	gauge("cluster_reachable_peers", "Peers that could take a copy.", func(s *scrape) float64 { return float64(s.Reachable) }),
 	gauge("cluster_leaving", "1 if this node is leaving the cluster.", func(s *scrape) float64 { return oneIf(s.Leaving) }),
+	gauge("cluster_unjoined", "1 if this node has the directive join, but knows no other node.", func(s *scrape) float64 { return oneIf(s.Unjoined) }),
 	gauge("cluster_is_leader", "1 if this node is the leader, which serves all lists.", func(s *scrape) float64 { return oneIf(s.Leader == s.ID) }),
 	gauge("cluster_has_leader", "1 if this node knows a leader; list commands wait while it does not.", func(s *scrape) float64 { return oneIf(s.Leader != "") }),
-	gauge("jobs_with_too_few_copies", "Jobs that lost copies, and that this node must copy again.", func(s *scrape) float64 { return float64(s.LostCopies.TooFew) }),
+	gauge("jobs_with_too_few_copies", "Jobs with too few copies on living nodes. One holder counts each job.", func(s *scrape) float64 { return float64(s.LostCopies.TooFew) }),
 	counter("jobs_copied_again_total", "Jobs that have all their copies again.", func(s *scrape) float64 { return float64(s.LostCopies.Repaired) }),
+	gauges("config_differing_peers", "Peers with another value of a directive that must be equal on all nodes.", []string{"directive"}, func(s *scrape, emit emit) {
+		for directive, peers := range s.Drift {
+			emit(float64(len(peers)), directive)
+		}
+	}),
 	peerGauge("peer_link_up", "1 if the link to a peer is established.", func(p *Peer) float64 { return oneIf(p.State.Linked) }),
 	peerGauge("peer_suspect", "1 if a peer was silent for longer than cluster-node-timeout.", func(p *Peer) float64 { return oneIf(p.State.Suspect) }),
 	peerGauge("peer_failed", "1 if gossip says that a peer is dead.", func(p *Peer) float64 { return oneIf(p.Failed) }),

@@ -67,7 +67,7 @@ func TestCountersNeverFall(t *testing.T) {
 		{"jobs are added", fill},
 		{"deliveries return", func() {
 			disconnectWhileReading(t, srv, "mail")
-			servertest.Until(t, "the jobs that were not read are back", servertest.Patience, func() bool { return c.Info("stats", "total_jobs_returned") != "0" })
+			servertest.Until(t, "the jobs that were not read are back", servertest.Timeout, func() bool { return c.Info("stats", "total_jobs_returned") != "0" })
 		}},
 		{"statistics are reset", func() { ok("CONFIG", "RESETSTAT") }},
 		{"the log is switched off and on", func() {

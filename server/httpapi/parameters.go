@@ -72,7 +72,8 @@ func trimmed(exact map[string]string) map[string]string {
 	return m
 }
 
-// exactParameters is parameters with the spaces around values, for those that are compared with the texts of users.
+// exactParameters returns the last value of each query parameter. It keeps spaces, for values that are compared with the texts of
+// users.
 func exactParameters(r *http.Request) map[string]string {
 	m := map[string]string{}
 	for name, values := range r.URL.Query() {

@@ -165,7 +165,11 @@ func (g gateway) mqAdd(w http.ResponseWriter, r *http.Request) {
 }
 
 func (g gateway) mqPurge(w http.ResponseWriter, r *http.Request) {
-	n, err := g.callOne(r, newCommand("QPURGE", r.PathValue("queue"), "bcast"))
+	cmd := newCommand("QPURGE", r.PathValue("queue"))
+	if !g.broker.CoversCluster() {
+		cmd = broadcast.addTo(cmd)
+	}
+	n, err := g.callOne(r, cmd)
 	if err != nil {
 		mqWriteError(w, err)
 		return
@@ -214,7 +218,7 @@ func (g gateway) mqControl(w http.ResponseWriter, r *http.Request) {
 // same right as mqControl.
 func (g gateway) mqPolicy(w http.ResponseWriter, r *http.Request) {
 	queue := r.PathValue("queue")
-	if _, err := g.callOne(r, newCommand("PAUSE", queue, "state")); err != nil {
+	if _, err := g.callOne(r, newCommand("PAUSE", queue, "state", "LOCAL")); err != nil {
 		mqWriteError(w, err)
 		return
 	}
@@ -231,7 +235,7 @@ func (g gateway) mqPolicy(w http.ResponseWriter, r *http.Request) {
 		err = badRequest("policy is broadcast or roundrobin")
 	}
 	if err == nil {
-		err = g.broker.SetBroadcasts(queue, policy == "broadcast")
+		err = g.broker.SetBroadcasts(loginOf(r), r.RemoteAddr, queue, policy == "broadcast")
 	}
 	if err != nil {
 		mqWriteError(w, err)
@@ -245,7 +249,7 @@ func (g gateway) mqPolicy(w http.ResponseWriter, r *http.Request) {
 	mqWriteText(w, "OK")
 }
 
-// mqList lists the queues of this node. Like that of RestMQ, the answer is a page with links.
+// mqList lists the queues. Like that of RestMQ, the answer is a page with links.
 func (g gateway) mqList(w http.ResponseWriter, r *http.Request) {
 	s := &scan{command: "QSCAN", cursor: "0"}
 	names, cursor, err := g.step(r, s, pageMax)
@@ -265,9 +269,13 @@ func (g gateway) mqList(w http.ResponseWriter, r *http.Request) {
 		}
 		if cursor == "0" {
 			_, _ = io.WriteString(w, "</ul>\n")
+			if len(s.silent) > 0 {
+				_, _ = fmt.Fprintf(w, "<p>incomplete: %s%s</p>\n", noAnswer, strings.Join(s.silent, " "))
+			}
 			return
 		}
-		if s.cursor = cursor; err == nil {
+		s.cursor = cursor
+		if err == nil {
 			names, cursor, err = g.step(r, s, pageMax)
 		}
 	}

@@ -66,7 +66,8 @@ func (l *readers) leave(rd *reader) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	rest := slices.DeleteFunc(l.queues[rd.queue], func(other *reader) bool { return other == rd })
-	if l.queues[rd.queue] = rest; len(rest) == 0 {
+	l.queues[rd.queue] = rest
+	if len(rest) == 0 {
 		delete(l.queues, rd.queue)
 	}
 }
@@ -167,21 +168,21 @@ func (g gateway) share(rd *reader, l line) {
 	g.readers.mu.Lock()
 	readers := slices.Clone(g.readers.queues[rd.queue])
 	g.readers.mu.Unlock()
-	patience, cancel := context.WithTimeout(context.Background(), behindMax)
+	deadline, cancel := context.WithTimeout(context.Background(), behindMax)
 	defer cancel()
 	for _, other := range readers {
 		if other == rd {
 			continue
 		}
 		for range min(len(l.text)/copyBytes, copiesMax-1) {
-			other.offer(patience, line{})
+			other.offer(deadline, line{})
 		}
-		other.offer(patience, l)
+		other.offer(deadline, l)
 	}
 }
 
-// offer gives a reader a copy. If the reader is too far behind until patience ends, it is disconnected.
-func (rd *reader) offer(patience context.Context, l line) {
+// offer gives a reader a copy. If the reader is too far behind until deadline ends, it is disconnected.
+func (rd *reader) offer(deadline context.Context, l line) {
 	select {
 	case rd.copies <- l:
 		return
@@ -190,7 +191,7 @@ func (rd *reader) offer(patience context.Context, l line) {
 	select {
 	case rd.copies <- l:
 	case <-rd.ctx.Done():
-	case <-patience.Done():
+	case <-deadline.Done():
 		rd.disconnect()
 	}
 }

@@ -18,7 +18,7 @@ import (
 )
 
 // readFor limits how long a test waits for an element.
-const readFor = 20 * time.Second
+const readFor = 30 * time.Second
 
 // mqReader is a client that reads a queue. next returns the next value, and leave disconnects.
 type mqReader struct {

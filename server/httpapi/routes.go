@@ -28,6 +28,7 @@ var (
 	bcastParam  = param{"bcast", "boolean", "the same as cluster", nil}
 
 	clusterParam = param{"cluster", "boolean", "ask all nodes; the field incomplete lists those that did not answer", nil}
+	localParam   = param{"local", "boolean", "only this node, even with command-scope cluster", nil}
 )
 
 // belongsTo reports whether a verb takes the parameter. verb is "" if the path has none.
@@ -35,14 +36,17 @@ func (p *param) belongsTo(verb string) bool {
 	return verb == "" || p.verbs == nil || slices.Contains(p.verbs, verb)
 }
 
+const similarText = "with reason: numbers and IDs in it may differ"
+
 // searchParams select a page of jobs.
 var searchParams = []param{
 	{"state", "string", "queued, active, delayed, retrying or scheduled (the delayed jobs that have or have not failed), dead, finished, acked or wait-repl; several with commas", nil},
-	{"search", "string", "the decoded body, the reason, worker, group or result contains this text, in any case", nil},
+	{"search", "string", "the decoded body, the reason, worker, group or result contains this text, in any case; or it is the number of the job in a tube", nil},
 	{"latest", "boolean", "first the jobs that last ended, died, failed or were added; not with search, text or match", nil},
 	{"text", "string", "the body contains this text, in this case", nil}, {"match", "string", "the whole body matches this glob pattern", nil},
 	{"unique", "string", "the job has this key", nil}, {"reason", "string", "the job has this reason, or its reason has this first line; empty: it has none", nil},
-	cursorParam, countParam, clusterParam,
+	{"similar", "boolean", similarText, nil},
+	cursorParam, countParam, clusterParam, localParam,
 }
 
 // jobFields describes the jobs in lists.
@@ -50,6 +54,7 @@ const jobFields = " Each has the fields of GET /v1/jobs/{id}, but only the first
 
 // queueFields describes queues.
 const queueFields = " The field cluster has the totals of all nodes. retrying is the part of delayed that has failed before; done and failed count deliveries." +
+	" memoryBytes is the memory of the jobs, including copies and finished jobs." +
 	" cluster also has doneRate, failedRate, and failingSince: 0, or since when most deliveries fail, in Unix milliseconds. With settings, there are also settings (their pattern), groups, waitsFor " +
 	"(none, pause, leader, breaker, active, rate or groups) and quota (jobs, maxJobs, bytes, maxBytes)." +
 	" If only a pause-tube stops deliveries, operatorPause is the pause that remains after it."
@@ -85,18 +90,19 @@ var routes = []route{
 		[]param{{"count", "integer", "how many at most; 1 by default", nil}, {"wait", "string", "most that this waits for one: 20s, up to 5m", nil}, {"withcounters", "boolean", "with nacks and additionalDeliveries", nil},
 			{"withtoken", "boolean", "with a token that says which delivery this is", nil}, {"withtries", "boolean", "with the number of failed deliveries", nil},
 			{"withkicks", "boolean", "with how often the job was put back after it had died", nil},
-			{"held", "boolean", "keep the answer open; the jobs return when the client closes it", nil}},
+			{"held", "boolean", "keep the answer open; the jobs return when the client closes it", nil},
+			{"local", "boolean", "without wait: only jobs that are at this node, even with command-scope cluster", nil}},
 		nil, "", []int{200, 204, 400, 409, 503}, gateway.get},
 	{http.MethodPost, "/v1/jobs:ack", `Acknowledge jobs, and give back others: {"ack":[id or {"id","result","resultEncoding","failed"}],"nack":[id or {"id","delay","free","yield","group","reason","ttl","newBody","newBodyEncoding"}]}.`,
 		nil, nil, jsonType, []int{200, 400, 409, 413, 415, 503}, gateway.ack},
 	{http.MethodPost, "/v1/jobs:kick", "Queue dead jobs again" + bulkText, nil, nil, jsonType, []int{200, 400, 413, 415, 503}, gateway.kickJobs},
 	{http.MethodPost, "/v1/jobs:run", "Queue delayed jobs now" + bulkText, nil, nil, jsonType, []int{200, 400, 413, 415, 503}, gateway.runJobs},
-	{http.MethodPost, "/v1/jobs:delete", "Delete jobs" + bulkText, nil, nil, jsonType, []int{200, 400, 413, 415, 503}, gateway.deleteJobs},
+	{http.MethodPost, "/v1/jobs:delete", "Delete jobs" + bulkText, []param{localParam}, nil, jsonType, []int{200, 400, 413, 415, 503}, gateway.deleteJobs},
 	{http.MethodGet, "/v1/jobs", "Search the jobs of all queues." + jobFields, append([]param{{"queue", "string", "only those of this queue", nil}}, searchParams...),
 		nil, "", []int{200, 400, 409}, gateway.jobs},
-	{http.MethodGet, "/v1/jobs/{id...}", "All about a job. Where they apply, it has the fields group, node, worker (name, addr, since), diedAt, keep, outcome, endedAt, result and resultEncoding." +
+	{http.MethodGet, "/v1/jobs/{id...}", "All about a job, by its id or its number in a tube. Where they apply, it has the fields group, node, worker (name, addr, since), diedAt, keep, outcome, endedAt, result and resultEncoding." +
 		" The last failure with a reason, or crash, has failedAt, failedBy, crashed and crashes. The first line of reason is the error, and the rest its trace.",
-		[]param{{"body", "boolean", "false leaves out its body", nil}, clusterParam}, nil, "", []int{200, 400, 404, 503}, gateway.show},
+		[]param{{"body", "boolean", "false leaves out its body", nil}, clusterParam, localParam}, nil, "", []int{200, 400, 404, 503}, gateway.show},
 	{http.MethodDelete, "/v1/jobs/{id...}", "A job is done, on all nodes.",
 		[]param{{"failed", "string", "it has failed for good, for this reason", nil}}, nil, "", []int{204, 400, 404, 503}, gateway.remove},
 	{http.MethodPost, "/v1/jobs/{id...}", "wait: its outcome, with result or reason; nack: give it back; working: it takes longer; bury: it is dead; kick: it is not; promote: another priority.",
@@ -106,21 +112,25 @@ var routes = []route{
 			{"reason", "string", "why: the error, then the lines of its trace; cut after 8 KiB", []string{"nack", "bury"}}, {"priority", "integer", "the new one", []string{"promote"}},
 			{"wait", "string", "most that this waits: 20s, up to 5m", []string{"wait"}}, {"cluster", "boolean", clusterParam.description, []string{"bury", "kick", "promote"}}},
 		[]string{"wait", "nack", "working", "bury", "kick", "promote"}, "", []int{200, 204, 400, 404, 409, 413, 503}, gateway.jobVerb},
-	{http.MethodGet, "/v1/queues", "The queues of this node, or of the cluster." + queueFields, []param{cursorParam, countParam, clusterParam}, nil, "", []int{200, 400}, gateway.queues},
-	{http.MethodGet, "/v1/queues/{queue}", "All about a queue at this node." + queueFields, nil, nil, "", []int{200, 404}, gateway.queue},
+	{http.MethodGet, "/v1/queues", "The queues of this node, or of the cluster." + queueFields, []param{cursorParam, countParam, sortParam, clusterParam, localParam}, nil, "", []int{200, 400, 503}, gateway.queues},
+	{http.MethodGet, "/v1/queues/{queue}", "All about a queue at this node, or with command-scope cluster at all nodes." + queueFields,
+		[]param{clusterParam, localParam}, nil, "", []int{200, 400, 404, 503}, gateway.queue},
 	{http.MethodPost, "/v1/queues/{queue}", "pause, resume, purge, or kick its dead jobs.",
 		[]param{{"direction", "string", "in, out or all, the default", []string{"pause"}}, {"state", "string", "queued, active, delayed, wait-repl or dead", []string{"purge"}}, {"count", "integer", "how many", []string{"kick"}},
-			{"reason", "string", "only the jobs with this reason, or this first line of it; empty: with none", []string{"kick"}}, {"cluster", "boolean", "on all nodes", nil}, bcastParam},
+			{"similar", "boolean", similarText, []string{"kick"}},
+			{"reason", "string", "only the jobs with this reason, or this first line of it; empty: with none", []string{"kick"}}, {"cluster", "boolean", "on all nodes", nil}, bcastParam, localParam},
 		[]string{"pause", "resume", "purge", "kick"}, "", []int{200, 400, 503}, gateway.queueVerb},
 	{http.MethodGet, "/v1/queues/{queue}/jobs:peek", "The next jobs of a queue, which stay there: the first 4096 bytes of their bodies.",
-		[]param{{"count", "integer", "how many, up to 1000; below 0: from the end", nil}, clusterParam}, nil, "", []int{200, 400}, gateway.peek},
+		[]param{{"count", "integer", "how many, up to 1000; below 0: from the end", nil}, clusterParam, localParam}, nil, "", []int{200, 400}, gateway.peek},
 	{http.MethodGet, "/v1/queues/{queue}/jobs", "Search the jobs of a queue." + jobFields, searchParams, nil, "", []int{200, 400, 409}, gateway.jobs},
 	{http.MethodGet, "/v1/queues/{queue}/times", "How long recent jobs have waited and run, in milliseconds: waitingSamples, waitingP50, waitingP90, waitingP99, and the same for running.",
-		[]param{clusterParam}, nil, "", []int{200, 400}, gateway.times},
+		[]param{clusterParam, localParam}, nil, "", []int{200, 400}, gateway.times},
 	{http.MethodGet, "/v1/queues/{queue}/history", "A queue" + historyFields + " They are empty unless it is among the 500 queues that need attention most.", nil, nil, "", []int{200}, gateway.history},
 	{http.MethodGet, "/v1/history", "All permitted queues together" + historyFields, nil, nil, "", []int{200}, gateway.history},
 	{http.MethodGet, "/v1/queues/{queue}/reasons", "The dead jobs of a queue, counted by the first line of their reason. Add up the counts of all pages.",
-		[]param{cursorParam, {"count", "integer", "the COUNT of each step of the scan, up to 1000, the default", nil}, clusterParam}, nil, "", []int{200, 400}, gateway.reasons},
+		[]param{cursorParam, {"count", "integer", "the COUNT of each step of the scan, up to 1000, the default", nil}, clusterParam, localParam,
+			{"similar", "boolean", "group reasons that differ only in numbers or IDs: reason has # for these, example is one of them, and varies says whether the page has others", nil}},
+		nil, "", []int{200, 400}, gateway.reasons},
 	{http.MethodGet, "/v1/queues/{queue}/groups", "The groups of a queue that have jobs, by key: group, len, active, jobs and waitsFor, which can also be rest or order. The field more says whether a page follows.",
 		[]param{{"after", "string", "the last group of the page before", nil}, countParam}, nil, "", []int{200, 400}, gateway.groups},
 	{http.MethodGet, "/v1/queues/{queue}/settings", "The settings that apply to a queue; pattern is null if there are none." + settingFields, nil, nil, "", []int{200}, gateway.queueSettings},
@@ -130,7 +140,7 @@ var routes = []route{
 	{http.MethodPut, settingsPath + "{pattern}", "Replace all settings of a name or glob, at all nodes.", nil, nil, jsonType, []int{204, 400, 409, 413, 415, 503}, gateway.setSettings},
 	{http.MethodDelete, settingsPath + "{pattern}", "Remove the settings of a name or glob, at all nodes.", nil, nil, "", []int{204, 400, 404, 503}, gateway.unsetSettings},
 	{http.MethodGet, "/v1/workers", "The connections that ask for jobs: node, id, name, addr, queues, waiting, connectedAt, queueCount, jobCount, and the oldest 100 jobs with id, queue and since.",
-		[]param{{"queue", "string", "only those of this queue", nil}, clusterParam}, nil, "", []int{200, 400}, gateway.workers},
+		[]param{{"queue", "string", "only those of this queue", nil}, clusterParam, localParam}, nil, "", []int{200, 400}, gateway.workers},
 	{http.MethodGet, "/v1/schedules", "The schedules of the cluster, by name.", []param{{"after", "string", "the last name of the page before", nil}, countParam}, nil, "", []int{200}, gateway.schedules},
 	{http.MethodGet, "/v1/schedules:preview", "The next times of a schedule that would be declared now, in Unix milliseconds.",
 		[]param{{"when", "string", "as for PUT", nil}, {"count", "integer", "how many, up to 100; 5 by default", nil}}, nil, "", []int{200, 400}, gateway.previewSchedule},
@@ -141,6 +151,7 @@ var routes = []route{
 			{"catchup", "boolean", "make up for one run if no node was up", nil}}, addParams...), nil, "application/octet-stream", []int{204, 400, 409, 413, 503}, gateway.schedule},
 	{http.MethodDelete, "/v1/schedules/{name}", "Delete a schedule.", nil, nil, "", []int{204, 404, 503}, gateway.unschedule},
 	{http.MethodGet, "/v1/nodes", "The nodes of the cluster, as this one sees them. The field leader has the id of the one that serves lists.", nil, nil, "", []int{200}, gateway.nodes},
+	{http.MethodGet, "/v1/canstop", "Whether any one node of the cluster may be stopped now. If not, the error NOTSAFE has the reasons.", nil, nil, "", []int{200, 503}, gateway.canStop},
 	{http.MethodGet, "/v1/clients", "Who is connected to the RESP port.", nil, nil, "", []int{200}, gateway.clients},
 	{http.MethodGet, "/v1/slowlog", "The commands that took longer than slowlog-log-slower-than, the latest first.", nil, nil, "", []int{200}, gateway.slowlog},
 	{http.MethodGet, "/v1/aof", "The append-only file.", nil, nil, "", []int{200}, gateway.aof},

@@ -2,15 +2,13 @@ package httpapi
 
 import (
 	"cmp"
-	"maps"
 	"net/http"
-	"slices"
 	"strconv"
 	"strings"
 	"time"
 )
 
-// This file has the routes that list a page of jobs, queues or reasons.
+// This file has the routes that list a page of jobs or queues.
 
 // pageTime is how long a request goes on scanning to fill its page.
 const pageTime = 150 * time.Millisecond
@@ -43,7 +41,7 @@ type scan struct {
 func newScan(p map[string]string, command string, options [][]byte) (s *scan, count int, err error) {
 	s = &scan{command: command, cursor: cmp.Or(p["cursor"], "0")}
 	if count, err = countParameter(p, pageDefault, pageMax); err == nil {
-		s.options, err = withCluster(options, p)
+		s.options, err = withReach(options, p)
 	}
 	return s, count, err
 }
@@ -85,7 +83,8 @@ func (g gateway) fill(r *http.Request, s *scan, count int, take func(item any)) 
 		if next == "0" || left <= 0 {
 			break
 		}
-		if size = min(4*size, pageMax); !mayGrow || len(items) >= left {
+		size = min(4*size, pageMax)
+		if !mayGrow || len(items) >= left {
 			size = left
 		}
 	}
@@ -94,6 +93,10 @@ func (g gateway) fill(r *http.Request, s *scan, count int, take func(item any)) 
 
 // queues handles GET /v1/queues.
 func (g gateway) queues(w http.ResponseWriter, r *http.Request) {
+	if parameters(r)["sort"] != "" {
+		g.largestQueues(w, r)
+		return
+	}
 	s, count, err := newScan(parameters(r), "QSCAN", nil)
 	var names []any
 	if err == nil {
@@ -101,7 +104,7 @@ func (g gateway) queues(w http.ResponseWriter, r *http.Request) {
 	}
 	var list []map[string]any
 	if err == nil {
-		list, err = g.describeQueues(r, names, len(s.options) > 0)
+		list, err = g.describeQueues(r, names, true, &s.silent)
 	}
 	if err != nil {
 		writeError(w, err)
@@ -158,58 +161,16 @@ func jobFilters(r *http.Request) (options [][]byte, err error) {
 			options = append(options, newCommand(o.name, o.value)...)
 		}
 	}
-	if reason, given := exact["reason"]; given {
-		options = append(options, newCommand("REASON", reason)...)
-	}
 	if states := strings.TrimSpace(exact["state"]); states != "" {
 		for state := range strings.SplitSeq(states, ",") {
 			options = append(options, newCommand("STATE", strings.TrimSpace(state))...)
 		}
 	}
-	return options, nil
+	return withReason(options, r)
 }
 
 // globEscaper turns a text into a pattern that matches only this text.
 var globEscaper = strings.NewReplacer(`\`, `\\`, `*`, `\*`, `?`, `\?`, `[`, `\[`)
-
-// reasonsMax is the number of different reasons after which a page ends.
-const reasonsMax = 1000
-
-// reasons handles GET /v1/queues/{q}/reasons. A reason may be on several pages; the client adds up its counts.
-func (g gateway) reasons(w http.ResponseWriter, r *http.Request) {
-	p := parameters(r)
-	p["count"] = cmp.Or(p["count"], strconv.Itoa(pageMax))
-	s, size, err := newScan(p, "JSCAN", newCommand("QUEUE", r.PathValue("queue"), "STATE", "dead", "REPLY", "reasons"))
-	counts := map[string]int64{}
-	for clock, more := startPageClock(), err == nil; more; {
-		var items []any
-		items, s.cursor, err = g.step(r, s, size)
-		for i := 0; i+1 < len(items); i += 2 {
-			reason, _ := items[i].([]byte)
-			n, _ := items[i+1].(int64)
-			counts[string(reason)] += n
-		}
-		more = err == nil && s.cursor != "0" && len(counts) < reasonsMax && clock.allowsStep()
-	}
-	if err != nil {
-		writeError(w, err)
-		return
-	}
-	writeJSON(w, http.StatusOK, s.silent.mark(map[string]any{"cursor": s.cursor, "reasons": reasonObjects(counts)}))
-}
-
-// reasonObjects returns reasons with their counts, the most frequent first.
-func reasonObjects(counts map[string]int64) []map[string]any {
-	reasons := slices.SortedFunc(maps.Keys(counts), func(a, b string) int {
-		return cmp.Or(cmp.Compare(counts[b], counts[a]), strings.Compare(a, b))
-	})
-	list := make([]map[string]any, len(reasons))
-	for i, reason := range reasons {
-		list[i] = map[string]any{"count": counts[reason]}
-		putName(list[i], "reason", "reasonKey", []byte(reason))
-	}
-	return list
-}
 
 // peek handles GET /v1/queues/{q}/jobs:peek.
 func (g gateway) peek(w http.ResponseWriter, r *http.Request) {
@@ -240,13 +201,4 @@ func (g gateway) peek(w http.ResponseWriter, r *http.Request) {
 		}
 	}
 	writeJSON(w, http.StatusOK, silent.mark(map[string]any{"jobs": jobs}))
-}
-
-// callInScope is callOne for a command that takes CLUSTER if the parameter cluster says so.
-func (g gateway) callInScope(r *http.Request, cmd [][]byte) (any, error) {
-	cmd, err := withCluster(cmd, parameters(r))
-	if err != nil {
-		return nil, err
-	}
-	return g.callOne(r, cmd)
 }

@@ -7,7 +7,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/disqo/disqo/server/cron"
+	"github.com/disqo/disqo/server/node/cron"
 )
 
 // schedules handles GET /v1/schedules.
@@ -105,7 +105,8 @@ func (gateway) previewSchedule(w http.ResponseWriter, r *http.Request) {
 	}
 	var times []int64
 	for at := time.Now(); len(times) < count; {
-		if at = when.Next(at, at); at.IsZero() {
+		at = when.Next(at, at)
+		if at.IsZero() {
 			break
 		}
 		times = append(times, at.UnixMilli())
@@ -140,7 +141,8 @@ func (g gateway) schedule(w http.ResponseWriter, r *http.Request) {
 	}
 	if err == nil {
 		cmd := append(newCommand("SCHEDULE", r.PathValue("name"), p["when"], p["queue"]), raw)
-		if cmd = append(cmd, options...); catchUp {
+		cmd = append(cmd, options...)
+		if catchUp {
 			cmd = append(cmd, []byte("CATCHUP"))
 		}
 		_, err = g.callOne(r, cmd)

@@ -4,7 +4,7 @@ import (
 	"maps"
 	"slices"
 
-	"github.com/disqo/disqo/server/stats"
+	"github.com/disqo/disqo/server/node/stats"
 	"github.com/disqo/disqo/store"
 )
 
@@ -69,7 +69,8 @@ func (s Scope) read(b Broker) (f Stats, queues []store.QueueStat, all *stats.Ove
 		if !s.Has(q.Name) {
 			return
 		}
-		if f.Jobs.Add(&q.Counts); q.Live {
+		f.Jobs.Add(&q.Counts)
+		if q.Live {
 			f.QueueCount++
 		}
 		if len(queues) < QueuesMax || urgent[q.Name] {

@@ -7,7 +7,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/disqo/disqo/server/stats"
+	"github.com/disqo/disqo/server/node/stats"
 	"github.com/disqo/disqo/store"
 )
 

@@ -19,7 +19,8 @@ func (s *site) list(path, name string) (items []any) {
 	for cursor := "0"; ; {
 		page := s.must(200, "GET", path+"&cursor="+url.QueryEscape(cursor), "")
 		items = append(items, field(page, name).([]any)...)
-		if cursor = field(page, "cursor").(string); cursor == "0" {
+		cursor = field(page, "cursor").(string)
+		if cursor == "0" {
 			return items
 		}
 	}

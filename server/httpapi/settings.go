@@ -7,7 +7,7 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/disqo/disqo/server/stats"
+	"github.com/disqo/disqo/server/node/stats"
 	"github.com/disqo/disqo/store"
 )
 
@@ -41,7 +41,7 @@ func (g gateway) settings(w http.ResponseWriter, r *http.Request) {
 	writeJSON(w, http.StatusOK, answer)
 }
 
-// describeSetting is settingObject with the settings of a wider pattern that this one hides.
+// describeSetting converts the settings of a pattern, and adds those of a wider pattern that it hides.
 func (g gateway) describeSetting(reply any) map[string]any {
 	out := settingObject(reply)
 	if wider, words := g.broker.HiddenBy(string(patternOf(reply))); words != nil {

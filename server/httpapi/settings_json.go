@@ -85,7 +85,8 @@ func errNoOption(name string) error {
 // words returns the option with its values as QSET takes them. ok is false if the value has another type.
 func (o *option) words(value json.RawMessage) (words []string, ok bool) {
 	var text string
-	switch words = []string{o.field}; {
+	words = []string{o.field}
+	switch {
 	case string(value) == "null", o.kind == onOrOff && string(value) == "false":
 		return nil, true
 	case o.kind == onOrOff:

@@ -13,8 +13,8 @@ import (
 	"github.com/disqo/disqo/server/tests/servertest"
 )
 
-// patience bounds waits for a broker.
-const patience = 30 * time.Second
+// testTimeout bounds waits for a broker.
+const testTimeout = 30 * time.Second
 
 // requireJSON checks that an answer is this JSON.
 func requireJSON(t *testing.T, want string, answer any) {
@@ -174,7 +174,7 @@ func testGroupsAndQuotas(t *testing.T, s *site) {
 	require.Equal(t, []any{false, []any{"b", "c"}}, []any{field(last, "more"), column(field(last, "groups"), "group")})
 
 	var queue any
-	servertest.Until(t, "the totals have arrived", patience, func() bool {
+	servertest.Until(t, "the totals have arrived", testTimeout, func() bool {
 		queue = s.must(200, "GET", "/v1/queues/q", "")
 		cluster := field(queue, "cluster")
 		return field(cluster, "waitsFor") == "groups" && field(cluster, "delayed") == 2.0 && field(field(queue, "quota"), "jobs") == 5.0

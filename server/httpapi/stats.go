@@ -3,9 +3,10 @@ package httpapi
 import (
 	"time"
 
+	"github.com/disqo/disqo/server/node/admission"
 	"github.com/disqo/disqo/server/node/peers"
 	"github.com/disqo/disqo/server/node/persistence"
-	"github.com/disqo/disqo/server/stats"
+	"github.com/disqo/disqo/server/node/stats"
 	"github.com/disqo/disqo/store"
 )
 
@@ -31,6 +32,9 @@ type Stats struct {
 
 	MemoryUsed, MemoryMax int64 // bytes used by jobs and queues; 0: no limit
 
+	Admission admission.State
+	Refusals  map[admission.Cause]uint64 // since the start
+
 	ClientMemory    []MemoryPart // what clients hold
 	ClientMemoryMax int64        // bytes; 0: no limit
 	Evicted         int64        // clients that were closed because of that limit
@@ -40,6 +44,7 @@ type Stats struct {
 
 	Peers                []Peer
 	Known, Reachable     int    // nodes of the cluster, including this one; peers that can take copies
+	Unjoined             bool   // it has the directive join, but knows no other node
 	Leader               string // its id; "" while there is none
 	Leaving              bool
 	Sick                 bool  // the node cannot work
@@ -47,6 +52,8 @@ type Stats struct {
 	BadMessages          int64
 	Copies               Histogram // how long ADDJOBs waited for copies
 	LostCopies           store.Copies
+
+	Drift map[string][]string // for each directive that must be equal, the ids of the peers that differ
 }
 
 // MemoryPart is the memory that is used for one purpose.
@@ -63,6 +70,8 @@ type Peer struct {
 	State   peers.State
 	Failed  bool
 	Leaving bool
+
+	Admission admission.State // as far as its memory tells
 }
 
 // Command has the durations of all calls of a command.

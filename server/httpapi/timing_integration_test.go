@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io"
 	"net"
+	"os"
 	"strings"
 	"testing"
 	"time"
@@ -20,14 +21,14 @@ import (
 // A broker that stops does not wait for clients that read events. It closes their streams.
 func TestEventsEnd(t *testing.T) {
 	t.Parallel()
-	broker := servertest.Start(t, "--http-port", "0")
+	broker := servertest.Start(t, "--http-port", "0", "--shutdown-timeout", "60")
 	s := &site{t, broker.Dial(t), ""}
 	e := s.events()
 	_, _, ok := e.next()
 	require.True(t, ok)
 	begun := time.Now()
 	broker.Stop(t)
-	require.Less(t, time.Since(begun), 5*time.Second)
+	require.Less(t, time.Since(begun), servertest.Timeout)
 	for ok {
 		_, _, ok = e.next()
 	}
@@ -41,7 +42,7 @@ func TestHTTPLimits(t *testing.T) {
 	nc, err := net.Dial("tcp", addr)
 	require.NoError(t, err)
 	defer func() { _ = nc.Close() }()
-	require.NoError(t, nc.SetDeadline(time.Now().Add(20*time.Second)))
+	require.NoError(t, nc.SetDeadline(time.Now().Add(servertest.Timeout)))
 	_, err = nc.Write([]byte("GET /healthz HTTP/1.1\r\nHost: 127.0.0.1\r\nX: " + strings.Repeat("x", 64<<10)))
 	require.NoError(t, err)
 	reply, _ := io.ReadAll(nc)
@@ -50,12 +51,11 @@ func TestHTTPLimits(t *testing.T) {
 	slow, err := net.Dial("tcp", addr)
 	require.NoError(t, err)
 	defer func() { _ = slow.Close() }()
-	require.NoError(t, slow.SetDeadline(time.Now().Add(20*time.Second)))
+	require.NoError(t, slow.SetDeadline(time.Now().Add(servertest.Timeout)))
 	_, err = slow.Write([]byte("GET /healthz HTTP/1.1\r\n"))
 	require.NoError(t, err)
-	begun := time.Now()
-	_, _ = io.ReadAll(slow)
-	require.Less(t, time.Since(begun), 10*time.Second)
+	_, err = io.ReadAll(slow)
+	require.NotErrorIs(t, err, os.ErrDeadlineExceeded, "the server closes the connection")
 }
 
 // A scrape has at most 500 queues and does not take longer if there are more. The test alternates between the two

@@ -4,7 +4,7 @@ import (
 	"math"
 	"time"
 
-	"github.com/disqo/disqo/server/stats"
+	"github.com/disqo/disqo/server/node/stats"
 	"github.com/disqo/disqo/store"
 )
 
@@ -88,7 +88,8 @@ func (t *tracker) nextSample(queued, retrying int, total *stats.Queue, steady bo
 
 // record adds a sample to the history. It adds it to f too, unless all its numbers are 0.
 func (t *tracker) record(f *frame, v sample) {
-	if t.history.push(v); v != (sample{}) {
+	t.history.push(v)
+	if v != (sample{}) {
 		f.Sample[t.frame.Key] = v
 	}
 	var sum sample

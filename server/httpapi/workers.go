@@ -34,7 +34,8 @@ func workerObject(item any) map[string]any {
 		raw, _ := queue.([]byte)
 		names[i], keys[i] = displayQueue(raw)
 	}
-	if out["queues"] = names; slices.ContainsFunc(keys, func(key string) bool { return key != "" }) {
+	out["queues"] = names
+	if slices.ContainsFunc(keys, func(key string) bool { return key != "" }) {
 		out["queueKeys"] = keys
 	}
 	listed, _ := valueOf(item, "jobs").([]any)

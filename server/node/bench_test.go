@@ -105,7 +105,7 @@ func replicatedCycle(t testing.TB, batch int) (life func()) {
 	return func() {
 		add()
 		got = got[:0]
-		_, _ = first.Queues.Fetch(queues, store.Taking{}, batch, &logged, take)
+		_, _ = first.Queues.Fetch(queues, store.FetchOptions{}, batch, &logged, take)
 		_, _ = first.Queues.AckAll(got, &logged)
 		network.deliver()
 	}

@@ -3,24 +3,27 @@
 //
 //	clock         the node's time; waits that a simulator can drive
 //	peers         this node, the other nodes, the links, and the view of the cluster
+//	round         the one way to ask peers and wait for their answers
 //	shards        the jobs, and the one way in which they change: Shards.Apply
 //	persistence   load, switch and compact the AOF
 //	rulebook      the settings of queues
+//	admission     whether a change may take memory or disk space
 //	queueing      add, fetch, push, move and purge at this node
-//	errand        run a command at the owner of a job
+//	ownercall     run a command at the owner of a job
 //	consumers     check leases against the connections that they name
 //	intake        admit the messages of peers to the shards
 //	recovery      repair what the loss of a node or a link has damaged
 //	departure     hand the jobs over before the node leaves or stops
 //	leader        the election; gather the lists
-//	survey        read a queue that is spread over the nodes
+//	queuequery    read a queue that is spread over the nodes
 //	search        find jobs and queues for a client
 //	lookup        ask the peers which queue has a job
 //	ask           ask the peers for their parts of a command
 //	publish       pass published messages on
 //	clustertime   the cluster's time
 //
-// If a part needs a later one, it declares an interface. So do packages schedule and stats. Package nodetest has nodes for tests.
+// If a part needs a later one, it declares an interface. So do package schedule, which adds jobs at the times that package cron
+// computes, and package stats, which shares the statistics of queues. Package nodetest has nodes for tests.
 //
 // Read shards/apply.go first, and then the files of this package:
 //
@@ -31,7 +34,7 @@
 //	runs.go        several messages in one change
 //	timers.go      run what is due
 //	upkeep.go      the work that has no exact time
-//	hold.go        the node for the changes of one transaction
+//	txlock.go      the node for the changes of one transaction
 //	expiry.go      report expired jobs
 //	schedules.go   what package schedule needs
 //	stats.go       what package stats needs
@@ -40,8 +43,8 @@
 //
 // Locks are taken in this order:
 //
-//  1. Node.resetMu, the lock of persistence.AOF, and that of the intake's reserve. The owner of a Hold must not take them.
+//  1. Node.resetMu, the lock of persistence.AOF, and that of the intake's reserve. The owner of a TxLock must not take them.
 //  2. The gates of the shards, and the locks of packages schedule, stats and rulebook.
 //  3. Either the mutexes of the shards, or that of leader.Leader and then that of peers.Peers.
-//  4. The other locks of the parts, and then those of the links and of package aof.
+//  4. The other locks of the parts, and then those of round.Table, of the links and of package aof.
 package node

@@ -1,8 +1,8 @@
 package node
 
 import (
-	"github.com/disqo/disqo/server/schedule"
-	"github.com/disqo/disqo/server/stats"
+	"github.com/disqo/disqo/server/node/schedule"
+	"github.com/disqo/disqo/server/node/stats"
 )
 
 func (n *Node) ForSchedules() schedule.Node { return scheduleNode{Node: n} }

@@ -16,7 +16,8 @@ func (n hooks) Memory() (used, limit int64) { return n.Shards.Memory() }
 func (n hooks) MembersChanged() { n.Leader.SyncMembers() }
 
 func (n hooks) LinkOpened(id nodeset.ID, restarted nodeset.Set) {
-	if n.Leader.NoteLink(id, !restarted.Empty()); !restarted.Empty() {
+	n.Leader.NoteLink(id, !restarted.Empty())
+	if !restarted.Empty() {
 		n.Stats.Restarted(id)
 		n.Recovery.FindOwnerless(restarted)
 	}
@@ -26,9 +27,9 @@ func (n hooks) NewSession(peer uint16) {
 	n.Shards.OnEach(func(s *store.Shard, _ int64, _ *store.Effects) { s.NewLink(peer) })
 }
 
-func (n hooks) ViewChanges(old, v *store.View, answering nodeset.Set) {
-	n.Lookups.SetPeers(v.Known, answering)
+func (n hooks) ViewChanges(old, v *store.View) {
 	n.Recovery.NoteView(old, v)
+	n.Rounds.SetView(v)
 }
 
 // For package leader.
@@ -37,7 +38,7 @@ func (n hooks) KnowsClusterTime() bool { return n.Time.Compared() }
 
 // For package persistence.
 
-func (n hooks) Replayed() { n.Rules.Load() } // for jobs that have expired
+func (n hooks) Replayed() { n.Rules.Preview() } // for jobs that have expired
 
 func (n hooks) Loaded(jobs int) {
 	if jobs > 0 {

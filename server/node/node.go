@@ -5,48 +5,52 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/disqo/disqo/server/node/admission"
 	"github.com/disqo/disqo/server/node/ask"
 	"github.com/disqo/disqo/server/node/clock"
 	"github.com/disqo/disqo/server/node/clustertime"
 	"github.com/disqo/disqo/server/node/consumers"
 	"github.com/disqo/disqo/server/node/departure"
-	"github.com/disqo/disqo/server/node/errand"
 	"github.com/disqo/disqo/server/node/intake"
 	"github.com/disqo/disqo/server/node/leader"
 	"github.com/disqo/disqo/server/node/lookup"
+	"github.com/disqo/disqo/server/node/ownercall"
 	"github.com/disqo/disqo/server/node/peers"
 	"github.com/disqo/disqo/server/node/persistence"
 	"github.com/disqo/disqo/server/node/publish"
 	"github.com/disqo/disqo/server/node/queueing"
+	"github.com/disqo/disqo/server/node/queuequery"
 	"github.com/disqo/disqo/server/node/recovery"
+	"github.com/disqo/disqo/server/node/round"
 	"github.com/disqo/disqo/server/node/rulebook"
+	"github.com/disqo/disqo/server/node/schedule"
 	"github.com/disqo/disqo/server/node/search"
 	"github.com/disqo/disqo/server/node/shards"
-	"github.com/disqo/disqo/server/node/survey"
-	"github.com/disqo/disqo/server/schedule"
-	"github.com/disqo/disqo/server/stats"
+	"github.com/disqo/disqo/server/node/stats"
 )
 
 // Node is a running broker without client connections. All methods are safe for concurrent use, and the fields never change.
 //
-// The parts that are named here follow a Hold or a Replacement; see hold.go.
+// The parts that are named here follow a TxLock or a Replacement; see txlock.go.
 type Node struct {
 	*shared
-	Shards  *shards.Shards
-	Queues  queueing.Queues
-	Errands errand.Errands
-	Rules   rulebook.Rules
-	Surveys survey.Surveys
-	Lookups lookup.Lookups
+	Shards     *shards.Shards
+	Admission  admission.Gate
+	Queues     queueing.Queues
+	OwnerCalls ownercall.Calls
+	Rules      rulebook.Rules
+	Queries    queuequery.Queries
+	Lookups    lookup.Lookups
 }
 
-// shared is what a Node has in common with those of its Holds and Replacements.
+// shared is what a Node has in common with those of its TxLocks and Replacements.
 type shared struct {
 	Clock     clock.Clock
 	Waits     *clock.Waits
 	Time      *clustertime.Time
 	Self      *peers.Self
 	Peers     *peers.Peers
+	Rounds    *round.Table
 	AOF       *persistence.AOF
 	Recovery  *recovery.Recovery
 	Departure *departure.Departure
@@ -86,25 +90,28 @@ func New(o Options) (*Node, error) {
 	ss.SetNoEviction(o.NoEviction)
 	n.Self, n.Peers, n.Shards = &p.Self, p, ss
 
+	n.Rounds = round.NewTable(c, n.Waits, alarm, p.Self.StartID)
 	n.Time = clustertime.New(c, p, ss)
 	n.Stats = stats.New(statsNode{n})
 	n.AOF = persistence.New(h, c, p, ss, o.Manual, o.OnFail)
 	n.Rules = rulebook.New(h, p, ss, o.OnBadRules)
-	n.Queues = queueing.New(c, p, ss, &n.Rules, n.Stats)
+	n.Admission = admission.NewGate(p, ss, func() int { return min(int(n.Queues.ReachableSync()), n.Queues.DefaultCopies()) })
+	n.Queues = queueing.New(c, p, ss, n.Admission, &n.Rules, n.Stats)
 	n.Queues.SetDefaults(defaultRepl, defaultSync)
-	n.Errands = errand.New(c, n.Waits, p, ss, o.ErrorText)
-	n.Consumers = consumers.New(c, p, ss, &n.Errands)
-	n.Lookups = lookup.New(c, n.Waits, p, ss, o.Watched)
+	n.OwnerCalls = ownercall.New(c, n.Waits, p, n.Rounds, ss, o.ErrorText)
+	n.Consumers = consumers.New(c, p, ss, &n.OwnerCalls)
+	n.Lookups = lookup.New(c, n.Waits, p, n.Rounds, ss, &n.OwnerCalls, o.Watched)
 	n.Searcher = search.New(c, ss)
-	n.Asker = ask.New(c, n.Waits, p, o.OnQuestion)
-	n.Publisher = publish.New(n.Waits, p)
+	n.Asker = ask.New(n.Rounds, n.Waits, p, o.OnQuestion)
+	n.Publisher = publish.New(n.Waits, p, n.Rounds)
 	n.Recovery = recovery.New(c, p, ss, n.Stats)
-	n.Departure = departure.New(h, c, p, ss, n.Recovery)
+	n.Departure = departure.New(h, c, p, n.Rounds, ss, n.Recovery)
 	n.Leader = leader.New(h, leader.Options{
-		Clock: c, Alarm: alarm, Peers: p, Shards: ss, Rules: &n.Rules, Recovery: n.Recovery, OnChange: o.OnLeader, OnGuest: o.OnGuest,
+		Clock: c, Alarm: alarm, Peers: p, Rounds: n.Rounds, Shards: ss, Rules: &n.Rules, Recovery: n.Recovery,
+		OnChange: o.OnLeader, OnForwarded: o.OnForwarded,
 	})
-	n.intake = intake.New(p, ss, &n.Rules, n.Leader)
-	n.Surveys = survey.New(c, p, ss, &n.Rules, n.Leader, n.Recovery)
+	n.intake = intake.New(p, ss, n.Admission, &n.Rules, n.Leader)
+	n.Queries = queuequery.New(c, p, n.Rounds, ss, &n.Rules, n.Leader, n.Recovery)
 	n.Scheduler = schedule.New(scheduleNode{Node: n}, schedule.Options{
 		Job: o.ScheduledJob, OnError: o.OnScheduleError, Log: p.Bus.Log, Clustered: o.Bus != nil,
 	})
@@ -138,7 +145,7 @@ func (n *Node) ResumeLinks(silence time.Duration) {
 	n.Peers.ResumeLinks()
 }
 
-// SetPeers is [peers.Peers.Set], but waits for the end of a Reset.
+// SetPeers replaces the list of peers. It waits for the end of a Reset.
 func (n *Node) SetPeers(list []peers.Peer) {
 	n.resetMu.RLock()
 	defer n.resetMu.RUnlock()

@@ -40,7 +40,7 @@ func TestTimersFireWithoutHelp(t *testing.T) {
 		synctest.Wait()
 		require.Equal(t, 1, n.Shards.Jobs(), "the TTL ended")
 		w := nodetest.NewWaiter()
-		tk, err := n.Queues.Block([][]byte{[]byte("q"), []byte("other"), []byte("q")}, store.Taking{}, w)
+		tk, err := n.Queues.Block([][]byte{[]byte("q"), []byte("other"), []byte("q")}, store.FetchOptions{}, w)
 		require.NoError(t, err)
 		start := time.Now()
 		<-w.Woken

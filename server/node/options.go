@@ -6,7 +6,7 @@ import (
 	"math/bits"
 	"math/rand/v2"
 
-	"github.com/disqo/disqo/server/forward"
+	"github.com/disqo/disqo/replication/forward"
 	"github.com/disqo/disqo/server/node/ask"
 	"github.com/disqo/disqo/server/node/clock"
 	"github.com/disqo/disqo/server/node/peers"
@@ -47,9 +47,9 @@ type Options struct {
 	// OnLeader is called, from any goroutine, when the leader or the role of this node has changed. It must
 	// not block. The default does nothing.
 	OnLeader func()
-	// OnGuest is called with each stream on which another node forwards commands. It must not block. It returns what wakes the
+	// OnForwarded is called with each stream on which another node forwards commands. It must not block. It returns what wakes the
 	// owner of the stream, or nil to refuse it. The default refuses all.
-	OnGuest func(*forward.Stream) (wake func())
+	OnForwarded func(*forward.Stream) (wake func())
 	// OnQuestion is called with each request that another node has sent by Ask. It must not block. If it returns true, it must see to it
 	// that Answer is called. The default refuses all.
 	OnQuestion func(*ask.Question) bool
@@ -102,8 +102,8 @@ func (o *Options) fill() error {
 	if o.OnLeader == nil {
 		o.OnLeader = func() {}
 	}
-	if o.OnGuest == nil {
-		o.OnGuest = func(*forward.Stream) func() { return nil }
+	if o.OnForwarded == nil {
+		o.OnForwarded = func(*forward.Stream) func() { return nil }
 	}
 	if o.ErrorText == nil {
 		o.ErrorText = func(err error) string { return "ERR " + err.Error() }

@@ -47,9 +47,9 @@ func (n *Node) receiveOne(from nodeset.ID, peer *peers.Sender, session uint64, k
 		err = n.Time.Receive(peer.Number, payload)
 	case wire.KindCommand:
 		if wire.IsLeaseCheck(payload) {
-			return n.Consumers.Receive(payload)
+			return n.Consumers.Receive(peer.Number, payload)
 		}
-		err = n.Errands.ReceiveCommand(peer.Number, payload)
+		err = n.OwnerCalls.ReceiveCommand(peer.Number, payload)
 	case wire.KindForward:
 		err = n.Leader.ReceiveForward(peer.Number, payload)
 	case wire.KindLead:
@@ -57,7 +57,7 @@ func (n *Node) receiveOne(from nodeset.ID, peer *peers.Sender, session uint64, k
 	case wire.KindGather:
 		err = n.Leader.ReceiveGather(peer.Number, payload)
 	case wire.KindSurvey:
-		err = n.Surveys.Receive(peer.Number, payload)
+		err = n.Queries.Receive(peer.Number, payload)
 	case wire.KindBundle:
 		var messages []wire.Envelope
 		if messages, err = wire.DecodeBundle(payload, p.Index); err == nil {

@@ -4,16 +4,16 @@ import (
 	"time"
 
 	"github.com/disqo/disqo/aof"
+	"github.com/disqo/disqo/cluster/rendezvous"
 	"github.com/disqo/disqo/server/node/peers"
+	"github.com/disqo/disqo/server/node/schedule"
 	"github.com/disqo/disqo/server/node/shards"
-	"github.com/disqo/disqo/server/rendezvous"
-	"github.com/disqo/disqo/server/schedule"
 	"github.com/disqo/disqo/store"
 	"github.com/disqo/disqo/store/jobid"
 	"github.com/disqo/disqo/store/settings"
 )
 
-// SetSchedule is [schedule.Scheduler.Set], and adds to logged what must be safe before the answer.
+// SetSchedule creates or replaces a schedule if the guard allows it, and adds to logged what must be safe before the answer.
 func (n *Node) SetSchedule(sc *schedule.Schedule, guard schedule.Guard, logged *shards.AOFPos) error {
 	return n.Scheduler.Set(scheduleNode{n, logged}, sc, guard)
 }
@@ -21,6 +21,11 @@ func (n *Node) SetSchedule(sc *schedule.Schedule, guard schedule.Guard, logged *
 // DropSchedule is the same for [schedule.Scheduler.Delete].
 func (n *Node) DropSchedule(name string, guard schedule.Guard, logged *shards.AOFPos) (existed bool, err error) {
 	return n.Scheduler.Delete(scheduleNode{n, logged}, name, guard)
+}
+
+// RestoreSchedule is the same for [schedule.Scheduler.Restore].
+func (n *Node) RestoreSchedule(sc settings.Schedule, logged *shards.AOFPos) (added bool, err error) {
+	return n.Scheduler.Restore(scheduleNode{n, logged}, sc)
 }
 
 // loadSchedules plans all schedules of the AOF.
@@ -65,25 +70,42 @@ func (n scheduleNode) Update(name string, textSize int, urgent bool, change func
 	return n.Shards.Apply(n.Shards.ByQueue([]byte(name)), need, logged, func(s *store.Shard, now int64, fx *store.Effects) { change(s, now, fx) })
 }
 
-// Rank puts a node that leaves the cluster last.
-func (n scheduleNode) Rank(name string) (rank int) {
+// Rank puts a node that leaves the cluster last. A silent peer keeps its place until it is absent, because only its link may be broken.
+func (n scheduleNode) Rank(name, queue string) (rank int) {
 	own := uint64(0)
 	if self := n.Self.NodeID(); !n.Self.Leaving() {
 		own = rendezvous.Weight(name, self[:])
 	}
-	n.Peers.View().Linked.Each(func(number uint16) bool {
-		if id := n.Peers.Index.ID(number); rendezvous.Weight(name, id[:]) > own {
+	v, unlinked := n.Peers.View(), false
+	leavers := v.Ready.Minus(v.Reachable)
+	for number := range v.Known.Minus(v.Gone).Minus(leavers).Each {
+		if id := n.Peers.Index.ID(number); v.Absent[number] == 0 && rendezvous.Weight(name, id[:]) > own {
 			rank++
+			unlinked = unlinked || v.Distant.Has(number)
 		}
-		return true
-	})
+	}
+	if unlinked {
+		rank += schedule.UnlinkedRank
+	}
+	if missesLeader(v) && n.Leader.IsList([]byte(queue)) { // the job would wait here until the link works again
+		rank += schedule.UnlinkedRank
+	}
 	return rank
+}
+
+// missesLeader reports whether a living node without a link to this one may be the leader.
+func missesLeader(v *store.View) bool {
+	if v.Role == store.Undecided {
+		return !v.Distant.Empty()
+	}
+	return v.Distant.Has(v.Leader)
 }
 
 func (n scheduleNode) AddJob(spec *store.Spec) (id jobid.ID, waits bool, err error) {
 	if spec.Sync == 0 { // also with REPLICATE: no producer could react to a refusal while a node is down
-		spec.Sync = n.Queues.ReachableSync()
+		spec.Sync, spec.DefaultSync = n.Queues.ReachableSync(), true
 	}
+	spec.Scheduled = true
 	return n.Queues.Add(spec, false, &shards.AOFPos{})
 }
 

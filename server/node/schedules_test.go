@@ -14,8 +14,8 @@ import (
 	"github.com/disqo/disqo/server/node/clock"
 	"github.com/disqo/disqo/server/node/nodetest"
 	"github.com/disqo/disqo/server/node/peers"
+	"github.com/disqo/disqo/server/node/schedule"
 	"github.com/disqo/disqo/server/node/shards"
-	"github.com/disqo/disqo/server/schedule"
 	"github.com/disqo/disqo/store"
 	"github.com/disqo/disqo/store/nodeset"
 	"github.com/disqo/disqo/store/wire"
@@ -77,7 +77,7 @@ func schedulers(t *testing.T, size int) *nodetest.Cluster {
 
 // inOrder returns the nodes in the order in which they run a schedule.
 func inOrder(c *nodetest.Cluster, name string) []*nodetest.Node {
-	rank := func(m *nodetest.Node) int { return m.ForSchedules().Rank(name) }
+	rank := func(m *nodetest.Node) int { return m.ForSchedules().Rank(name, "q") }
 	return slices.SortedFunc(slices.Values(c.Nodes), func(a, b *nodetest.Node) int { return rank(a) - rank(b) })
 }
 
@@ -95,6 +95,62 @@ func requireFirstRunInFlight(t *testing.T, m *nodetest.Node) {
 	t.Helper()
 	s := listed(t, m.Node)[0]
 	require.Equal(t, []any{1, uint32(0), ""}, []any{m.RunsStarted, s.Runs, s.Warning})
+}
+
+// The job has no copy, so the third node does not know its key. Only the order keeps the two ends from both adding it.
+func TestRunsWithABrokenLink(t *testing.T) {
+	t.Parallel()
+	c := schedulers(t, 3)
+	nodes := inOrder(c, "s")
+	for _, m := range nodes {
+		m.ScheduledJob = func([][]byte) (*store.Spec, error) {
+			return &store.Spec{Queue: []byte("q"), TTL: 1000, Retry: 100, Repl: 1}, nil
+		}
+	}
+	c.Broken = map[[2]*nodetest.Node]int64{{nodes[0], nodes[1]}: c.Now, {nodes[1], nodes[0]}: c.Now}
+	declare(t, nodes[1].Node, "s", "@every 10s", "q", "b")
+	c.Run(35 * time.Second)
+	for i, jobs := range []int{3, 0, 0} {
+		require.Equal(t, jobs, nodes[i].Shards.Jobs())
+		require.EqualValues(t, 3, listed(t, nodes[i].Node)[0].Runs)
+	}
+}
+
+// Two nodes retry a failed run at the same moment, and their link breaks before they hear of each other's claim.
+func TestLinkBreaksWhileBothEndsClaimARun(t *testing.T) {
+	t.Parallel()
+	c := schedulers(t, 3)
+	nodes, pausedUntil, claims := inOrder(c, "s"), c.Now+19_500, 0
+	for _, m := range nodes {
+		m.ScheduledJob = func([][]byte) (*store.Spec, error) {
+			if c.Now < pausedUntil || m == nodes[2] {
+				return nil, store.ErrPaused
+			}
+			claims++
+			if claims == 2 {
+				c.Broken = map[[2]*nodetest.Node]int64{{nodes[0], nodes[1]}: c.Now, {nodes[1], nodes[0]}: c.Now}
+			}
+			return &store.Spec{Queue: []byte("q"), TTL: 1000, Retry: 100, Repl: 1}, nil
+		}
+	}
+	declare(t, nodes[0].Node, "s", "@every 10s", "q", "b")
+	c.Run(28 * time.Second)
+	require.Equal(t, []int{1, 0}, []int{nodes[0].Shards.Jobs(), nodes[1].Shards.Jobs()})
+	require.Equal(t, 3, claims, "only the first node claims the run again")
+}
+
+// A job that the follower added would not be delivered before its link to the leader works again.
+func TestRunsForTheLeaderWithABrokenLink(t *testing.T) {
+	t.Parallel()
+	c, leader, followers := nodetest.ElectedCluster(t)
+	require.NoError(t, nodetest.Push(leader.Node, "list", 1, 1))
+	c.Run(time.Second)
+	c.Broken = map[[2]*nodetest.Node]int64{{leader, followers[0]}: c.Now, {followers[0], leader}: c.Now}
+	for i := range 20 {
+		declare(t, leader.Node, strconv.Itoa(i), "@every 10s", "list", "b")
+	}
+	c.Run(38 * time.Second)
+	require.Equal(t, 1+3*20, leader.Shards.QueueLen([]byte("list")))
 }
 
 func TestManySchedulesAtOnce(t *testing.T) { manySchedulesAtOnce(t, 5000) }

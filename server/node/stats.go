@@ -4,7 +4,7 @@ import (
 	"math"
 
 	"github.com/disqo/disqo/replication"
-	"github.com/disqo/disqo/server/stats"
+	"github.com/disqo/disqo/server/node/stats"
 	"github.com/disqo/disqo/store"
 	"github.com/disqo/disqo/store/nodeset"
 	"github.com/disqo/disqo/store/wire"

@@ -9,7 +9,7 @@ import (
 	"github.com/disqo/disqo/server/node/nodetest"
 	"github.com/disqo/disqo/server/node/peers"
 	"github.com/disqo/disqo/server/node/shards"
-	"github.com/disqo/disqo/server/stats"
+	"github.com/disqo/disqo/server/node/stats"
 	"github.com/disqo/disqo/store"
 	"github.com/disqo/disqo/store/wire"
 )
@@ -30,11 +30,22 @@ func requireStats(c *nodetest.Cluster, queue string, want stats.Queue) {
 		got, n, ok := m.Stats.Queue([]byte(queue))
 		got.Oldest, got.In, got.Out, got.InRate, got.OutRate = 0, 0, 0, 0, 0
 		got.Done, got.Failed, got.DoneRate, got.FailedRate, got.Recent = 0, 0, 0, 0, stats.Recent{}
+		want.Memory = memoryOf(c, queue)
 		require.Equal(c.T, want, got, "node %d", i)
 		if ok {
 			require.Equal(c.T, nodes, n, "node %d", i)
 		}
 	}
+}
+
+// memoryOf returns the bytes of a queue at all running nodes.
+func memoryOf(c *nodetest.Cluster, queue string) (sum int64) {
+	for _, m := range c.Nodes {
+		if !m.Stopped {
+			sum += m.Shards.QueueMemory([]byte(queue)).Total()
+		}
+	}
+	return sum
 }
 
 // ownStat returns what a node itself has of a queue.
@@ -65,7 +76,7 @@ func TestStatsOfCluster(t *testing.T) {
 	}
 	c.Run(4 * time.Second)
 	requireStats(c, "q", stats.Queue{Queued: 11, Active: 2, Delayed: 3, Dead: 7})
-	ticket, err := b.Queues.Block([][]byte{[]byte("other")}, store.Taking{}, nodetest.Consumer{})
+	ticket, err := b.Queues.Block([][]byte{[]byte("other")}, store.FetchOptions{}, nodetest.Consumer{})
 	require.NoError(t, err)
 	c.Run(4 * time.Second)
 	requireStats(c, "other", stats.Queue{Consumers: 1})
@@ -121,12 +132,12 @@ func TestStatsOfMovedJobs(t *testing.T) {
 		for range 5 {
 			c.Nodes[0].Add("q", 0)
 		}
-		ticket, err := c.Nodes[1].Queues.Block([][]byte{[]byte("q")}, store.Taking{}, nodetest.Consumer{}) // gets one, and some for later
+		ticket, err := c.Nodes[1].Queues.Block([][]byte{[]byte("q")}, store.FetchOptions{}, nodetest.Consumer{}) // gets one, and some for later
 		require.NoError(t, err)
 		c.Run(time.Second)
 		c.Nodes[1].Queues.Unblock(ticket)
 		for _, m := range c.Nodes {
-			_, err = m.Queues.Fetch([][]byte{[]byte("q")}, store.Taking{}, 100, &shards.AOFPos{}, func(*store.Job) bool { return true })
+			_, err = m.Queues.Fetch([][]byte{[]byte("q")}, store.FetchOptions{}, 100, &shards.AOFPos{}, func(*store.Job) bool { return true })
 			require.NoError(t, err)
 		}
 	}
@@ -139,7 +150,7 @@ func TestStatsOfMovedJobs(t *testing.T) {
 	require.NotZero(t, ownStat(c.Nodes[1], "q").Leased)
 	for _, m := range c.Nodes {
 		q, _, _ := m.Stats.Queue([]byte("q"))
-		require.Equal(t, stats.Queue{Active: 50, In: 50, Out: 50}, q)
+		require.Equal(t, stats.Queue{Active: 50, In: 50, Out: 50, Memory: memoryOf(c, "q")}, q)
 	}
 	before := c.Sent
 	c.Run(30 * time.Second)
@@ -153,7 +164,7 @@ func TestStatsOfADeletedImport(t *testing.T) {
 	c.Run(5 * time.Second)
 	id := c.Nodes[0].Add("q", 0)
 	c.Run(time.Second)
-	_, err := c.Nodes[1].Queues.Fetch([][]byte{[]byte("q")}, store.Taking{}, 1, &shards.AOFPos{}, func(*store.Job) bool { return true })
+	_, err := c.Nodes[1].Queues.Fetch([][]byte{[]byte("q")}, store.FetchOptions{}, 1, &shards.AOFPos{}, func(*store.Job) bool { return true })
 	require.NoError(t, err)
 	c.Run(2 * time.Second)
 	require.EqualValues(t, 1, ownStat(c.Nodes[1], "q").Counts.Jobs[store.ClassQueued])
@@ -162,8 +173,8 @@ func TestStatsOfADeletedImport(t *testing.T) {
 	require.NoError(t, err)
 	c.Run(40 * time.Second)
 	q, _, _ := c.Nodes[1].Stats.Queue([]byte("q"))
-	require.Zero(t, q)
-	require.Zero(t, c.Nodes[1].Stats.Overview(nil).Sum)
+	require.Equal(t, stats.Queue{Memory: memoryOf(c, "q")}, q, "only a copy remains")
+	require.Equal(t, q, c.Nodes[1].Stats.Overview(nil).Sum)
 }
 
 func TestMalformedStats(t *testing.T) {
@@ -172,4 +183,25 @@ func TestMalformedStats(t *testing.T) {
 	c.Nodes[0].Receive(c.Nodes[1].Self.NodeID(), 1, byte(wire.KindStats), []byte{10, 2, 'q'})
 	invalid, _ := c.Nodes[0].BadMessages()
 	require.EqualValues(t, 1, invalid)
+}
+
+func TestLargestQueues(t *testing.T) {
+	t.Parallel()
+	c := nodetest.NewCluster(t, 3)
+	c.Run(5 * time.Second)
+	n := c.Nodes[0]
+	for _, name := range "dabbccc" {
+		n.Add(string(name), 0)
+	}
+	c.Run(5 * time.Second)
+	names := func(count int, wanted func(string) bool) (joined string) {
+		for _, q := range n.Shards.LargestQueues(count, wanted) {
+			joined += q.Name
+		}
+		return joined
+	}
+	require.Equal(t, "cbad", names(9, nil))
+	require.Equal(t, "cb", names(2, nil))
+	require.Equal(t, "ba", names(2, func(name string) bool { return name != "c" }))
+	require.Equal(t, []string{"c", "b"}, c.Nodes[1].Stats.Overview(nil).Largest[:2])
 }

@@ -142,7 +142,8 @@ func (t *timers) runDue(n *Node, now int64) time.Duration {
 		if !n.fireTimers(now) {
 			return fullLogRetry
 		}
-		if now = n.Clock.Now(); n.Scheduler.Due() <= now || now-began >= clock.UpkeepEvery.Milliseconds() {
+		now = n.Clock.Now()
+		if n.Scheduler.Due() <= now || now-began >= clock.UpkeepEvery.Milliseconds() {
 			t.alarm.Plan(now)
 			return 0
 		}
@@ -151,7 +152,7 @@ func (t *timers) runDue(n *Node, now int64) time.Duration {
 
 // firstTimer returns when the next timer of any shard ends, or never.
 func (n *Node) firstTimer() int64 {
-	first := min(n.Scheduler.Due(), n.Leader.Due())
+	first := min(n.Scheduler.Due(), n.Leader.Due(), n.Rounds.Due())
 	for _, sh := range n.Shards.All() {
 		first = min(first, sh.NextTimer())
 	}
@@ -160,6 +161,9 @@ func (n *Node) firstTimer() int64 {
 
 // fireTimers runs the timers that end at now or before. It reports false if the AOF has no space for the changes.
 func (n *Node) fireTimers(now int64) bool {
+	if n.Rounds.Due() <= now {
+		n.Rounds.Run()
+	}
 	if n.Leader.Due() <= now {
 		n.Leader.Work()
 	}

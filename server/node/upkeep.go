@@ -17,6 +17,7 @@ func (n *Node) upkeep(now int64) {
 	n.Recovery.ReviewLoaded()
 	n.shareStats()
 	n.Queues.EstimateQuotas()
+	n.Admission.Review(now)
 	n.Recovery.RunPeerPurges()
 	n.Queues.AnnounceExpired()
 	n.Shards.Defragment()
@@ -25,18 +26,17 @@ func (n *Node) upkeep(now int64) {
 		n.UpdateView()
 	}
 	n.Recovery.TakeOver() // also without peers: the other holders may have been forgotten
-	n.Errands.Upkeep()
+	n.OwnerCalls.Upkeep()
 	n.Consumers.Upkeep(now)
 	if hasPeers {
 		n.Leader.Upkeep()
-		n.Surveys.Upkeep()
 		n.Publisher.Upkeep()
 		n.Recovery.Upkeep()
 		n.Queues.RequestJobs()
 		n.Queues.KeepOrder()
-		n.Recovery.LocateJobs()
 		n.Departure.DrainStep()
 	}
+	n.Recovery.LocateJobs() // also without peers, like TakeOver
 	n.reportExpired(false)
 	n.Scheduler.CheckClock()
 }

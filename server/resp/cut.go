@@ -21,7 +21,8 @@ func AppendArgs(b []byte, name string, args [][]byte) []byte {
 // begin with a whole array of bulk strings.
 func CutCommand(b []byte, args [][]byte) (words [][]byte, rest []byte, ok bool) {
 	kind, n, rest, ok := CutHead(b)
-	if ok = ok && kind == '*' && n > 0; !ok {
+	ok = ok && kind == '*' && n > 0
+	if !ok {
 		return args, b, false
 	}
 	for ; n > 0; n-- {
@@ -61,7 +62,8 @@ func ReplySize(b []byte) int {
 	rest := b
 	for left := 1; left > 0; left-- {
 		kind, n, after, ok := CutHead(rest)
-		switch rest = after; {
+		rest = after
+		switch {
 		case !ok, kind == '$' && n > len(rest)-2 && n >= 0:
 			return 0
 		case n < 0:

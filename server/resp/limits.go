@@ -93,7 +93,7 @@ func (l *Limits) checkSize(n, total int64) *TooLargeError {
 	return nil
 }
 
-// checkMessage is checkSize for MessageCommand, after checkSize has failed.
+// checkMessage applies the limits of MessageCommand to a command that exceeds the ordinary ones.
 func (l *Limits) checkMessage(n, total int64) *TooLargeError {
 	switch limit := l.MaxCommand + l.MaxMessage; {
 	case n > l.MaxMessage:

@@ -23,7 +23,8 @@ func (d *Decoder) Demand() int {
 	return size
 }
 
-// Shrink is Release for a client that sends without a pause, so that its buffer is never empty. It keeps the buffered bytes.
+// Shrink frees spare buffer space of a client that sends without a pause, so that its buffer is never empty. It keeps the buffered
+// bytes.
 func (d *Decoder) Shrink() {
 	have := d.Buffered()
 	if have == 0 || len(d.buf) <= 2*max(have, minBuffer/2) {

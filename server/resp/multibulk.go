@@ -70,7 +70,8 @@ func scanWhole(b []byte, lim *Limits) (count, size int) {
 // shortHeader parses a line at b[at:] with a mark and a number of up to seven digits. It returns the number and the end
 // of the line, or -1 if there is no such line.
 func shortHeader(b []byte, at int, mark byte) (n, end int) {
-	if b = b[at:]; len(b) < 4 || b[0] != mark || b[1]-'0' > 9 {
+	b = b[at:]
+	if len(b) < 4 || b[0] != mark || b[1]-'0' > 9 {
 		return -1, 0
 	}
 	n = int(b[1] - '0')
@@ -122,7 +123,8 @@ func (d *Decoder) scanBulk(lim *Limits) (bool, error) {
 	s.bulkSize, s.inBulk = int(n), true
 	if s.tooLarge == nil {
 		total := int64(s.pos) + n + 2
-		switch s.tooLarge = lim.checkSize(n, total); {
+		s.tooLarge = lim.checkSize(n, total)
+		switch {
 		case s.tooLarge == nil:
 		case d.hasMessage(lim):
 			s.tooLarge = lim.checkMessage(n, total)

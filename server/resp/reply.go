@@ -24,10 +24,27 @@ func (r *Reply) Error(s string) { r.B = redcon.AppendError(r.B, s) }
 func (r *Reply) Int(n int64) { r.B = redcon.AppendInt(r.B, n) }
 
 // Bulk appends a string of any bytes. If b is nil, it is an empty string, not null.
-func (r *Reply) Bulk(b []byte) { r.B = redcon.AppendBulk(r.B, b) }
+func (r *Reply) Bulk(b []byte) {
+	r.B = append(append(appendBulkHeader(r.B, uint(len(b))), b...), '\r', '\n')
+}
 
 // BulkString appends a string of any bytes.
-func (r *Reply) BulkString(s string) { r.B = redcon.AppendBulkString(r.B, s) }
+func (r *Reply) BulkString(s string) {
+	r.B = append(append(appendBulkHeader(r.B, uint(len(s))), s...), '\r', '\n')
+}
+
+// appendBulkHeader begins a string of n bytes. For a short string, strconv would take longer than copying the string does.
+func appendBulkHeader(b []byte, n uint) []byte {
+	switch {
+	case n < 10:
+		return append(b, '$', '0'+byte(n), '\r', '\n')
+	case n < 100:
+		return append(b, '$', '0'+byte(n/10), '0'+byte(n%10), '\r', '\n')
+	case n < 1000:
+		return append(b, '$', '0'+byte(n/100), '0'+byte(n/10%10), '0'+byte(n%10), '\r', '\n')
+	}
+	return append(strconv.AppendUint(append(b, '$'), uint64(n), 10), '\r', '\n')
+}
 
 // Array begins an array. The next n replies are its elements.
 func (r *Reply) Array(n int) { r.B = redcon.AppendArray(r.B, n) }

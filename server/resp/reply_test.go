@@ -1,6 +1,7 @@
 package resp
 
 import (
+	"strconv"
 	"strings"
 	"testing"
 
@@ -71,5 +72,17 @@ func TestEcho(t *testing.T) {
 		input := []byte(in)
 		require.Equal(t, want, Echo(input))
 		require.Equal(t, in, string(input), "Echo must not change its input")
+	}
+}
+
+func TestBulkOfEachLength(t *testing.T) {
+	t.Parallel()
+	for n := range 1100 {
+		var r Reply
+		text := strings.Repeat("x", n)
+		r.Bulk([]byte(text))
+		r.BulkString(text)
+		want := "$" + strconv.Itoa(n) + "\r\n" + text + "\r\n"
+		require.Equal(t, want+want, string(r.B))
 	}
 }

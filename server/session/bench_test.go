@@ -7,7 +7,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/disqo/disqo/server/session"
+	"github.com/disqo/disqo/server/session/output"
 )
 
 // newJobCycle returns a session, and functions that add, get and acknowledge a job of 128 bytes.
@@ -17,13 +17,13 @@ func newJobCycle(on *client, queue string) (s *client, add, get, ack func()) {
 	adds[2] = make([]byte, 128)
 	run := func(args [][]byte) {
 		s.Execute(args)
-		s.Sent(len(s.Reply.B), session.BusyBytes)
+		s.Out.Sent(len(s.Reply.B), output.BusyBytes)
 	}
 	add = func() { run(adds) }
 	get = func() {
 		run(gets)
-		acks[1] = s.Jobs()[0].ID().AppendText(acks[1][:0])
-		s.Confirm(s.SentBytes())
+		acks[1] = s.Out.Deliveries()[0].ID().AppendText(acks[1][:0])
+		s.Out.Confirm(s.Out.SentBytes())
 	}
 	return s, add, get, func() { run(acks) }
 }
@@ -35,6 +35,18 @@ func BenchmarkJobCycle(b *testing.B) { benchmarkJobCycle(b, newSession(b)) }
 func BenchmarkTimedJobCycle(b *testing.B) {
 	s := newSession(b)
 	s.Commands.Timed = true
+	benchmarkJobCycle(b, s)
+}
+
+// BenchmarkLoggedJobCycle does the same with an AOF.
+func BenchmarkLoggedJobCycle(b *testing.B) { benchmarkLoggedJobCycle(b, "--appendonly", "yes") }
+
+// BenchmarkProductionJobCycle may take 3% more instructions than BenchmarkLoggedJobCycle; .ci/instructions checks that.
+func BenchmarkProductionJobCycle(b *testing.B) { benchmarkLoggedJobCycle(b, "--profile", "production") }
+
+func benchmarkLoggedJobCycle(b *testing.B, directives ...string) {
+	s := newSession(b, directives...)
+	require.Contains(b, s.do("INFO persistence"), "aof_state:on")
 	benchmarkJobCycle(b, s)
 }
 
@@ -65,8 +77,8 @@ func BenchmarkListCycle(b *testing.B) {
 	for b.Loop() {
 		for _, args := range [][][]byte{push, pop} {
 			s.Execute(args)
-			s.Sent(len(s.Reply.B), session.BusyBytes)
-			s.Confirm(s.SentBytes())
+			s.Out.Sent(len(s.Reply.B), output.BusyBytes)
+			s.Out.Confirm(s.Out.SentBytes())
 		}
 	}
 }
@@ -78,8 +90,8 @@ func BenchmarkSortedSetCycle(b *testing.B) {
 	add[2], add[3] = nil, make([]byte, 128)
 	run := func(args [][]byte) {
 		s.Execute(args)
-		s.Sent(len(s.Reply.B), session.BusyBytes)
-		s.Confirm(s.SentBytes())
+		s.Out.Sent(len(s.Reply.B), output.BusyBytes)
+		s.Out.Confirm(s.Out.SentBytes())
 	}
 	var added int64
 	addNext := func() {
@@ -138,7 +150,7 @@ func TestJobCycleAllocatesNothing(t *testing.T) {
 	ping := words("PING")
 	require.Zero(t, testing.AllocsPerRun(900, func() {
 		s.Execute(ping)
-		s.Sent(len(s.Reply.B), session.BusyBytes)
+		s.Out.Sent(len(s.Reply.B), output.BusyBytes)
 	}), "PING")
 }
 
@@ -148,8 +160,8 @@ func TestListCycleAllocatesNothing(t *testing.T) {
 	require.Zero(t, testing.AllocsPerRun(900, func() {
 		for _, args := range commands {
 			s.Execute(args)
-			s.Sent(len(s.Reply.B), session.BusyBytes)
-			s.Confirm(s.SentBytes())
+			s.Out.Sent(len(s.Reply.B), output.BusyBytes)
+			s.Out.Confirm(s.Out.SentBytes())
 		}
 	}))
 }
@@ -164,7 +176,7 @@ func TestLargeRepliesAllocateNothing(t *testing.T) {
 	const rounds, runs = 10, 40
 	for range 16 * rounds * (runs + 1) {
 		s.Execute(add)
-		s.Sent(len(s.Reply.B), session.BusyBytes)
+		s.Out.Sent(len(s.Reply.B), output.BusyBytes)
 	}
 	require.NoError(t, s.Node.Close()) // what its timers allocate would count too
 	large, kept := 0, 0
@@ -173,8 +185,8 @@ func TestLargeRepliesAllocateNothing(t *testing.T) {
 		means[i] = testing.AllocsPerRun(runs, func() {
 			s.Execute(get)
 			large = len(s.Reply.B)
-			s.Sent(large, session.BusyBytes)
-			s.Confirm(s.SentBytes())
+			s.Out.Sent(large, output.BusyBytes)
+			s.Out.Confirm(s.Out.SentBytes())
 			kept = cap(s.Reply.B)
 		})
 	}

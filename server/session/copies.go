@@ -3,37 +3,36 @@ package session
 import (
 	"errors"
 	"fmt"
-	"slices"
 	"strings"
 	"sync/atomic"
 	"time"
 
-	"github.com/disqo/disqo/server/fault"
+	"github.com/disqo/disqo/server/internal/fault"
 	"github.com/disqo/disqo/server/node/peers"
 	"github.com/disqo/disqo/server/node/shards"
+	"github.com/disqo/disqo/server/session/output"
 	"github.com/disqo/disqo/store"
 	"github.com/disqo/disqo/store/jobid"
 )
 
 // pendingAdd is an ADDJOB that waits until enough nodes have a copy of its job, or a push of several jobs. Its reply
 // for success is already written, but this reply and all later ones are not sent yet. Commands after it are executed if
-// they may overtake it (pipeline.go). A command that waits for the owners of its jobs stands in the same line.
+// they may overtake it (pipeline.go).
 type pendingAdd struct {
-	errand   *pendingErrand // nil for an ADDJOB or a push
+	s        *Session // Added runs on any goroutine, and may use only its wake
+	slot     output.Slot
 	id       jobid.ID
-	push     bool         // its jobs are in their list already, so it cannot fail any more
+	queue    []byte       // for the error of maxmemory-fair; otherwise empty
+	push     bool         // its jobs are in their list already, so it cannot be withdrawn
+	short    atomic.Bool  // too few nodes are left for the copies of one of its jobs
 	left     atomic.Int32 // jobs without enough copies
-	at       int          // the position of its reply in Reply.B
-	heldFrom int          // that of the whole reply, which may be one to EXEC
-	size     int          // the length of its reply
-	bytes    int          // the size of the jobs
 	until    int64        // when it times out, in milliseconds; 0: never
 	began    int64        // Ticks() at the start; 0 if the metrics do not need it
 	replaces bool         // the same EXEC or a later command may have removed a job, so this one stays even if the client goes
+	keeps    bool         // the same EXEC may have removed a job, so this one stays even with too few copies
 	outcome  atomic.Int32
-	err      error // of addFailed
-	unique   bool  // the job has a key, so it may have been added later than the command was executed
-	wake     func()
+	err      error       // of addFailed
+	unique   bool        // the job has a key, so it may have been added later than the command was executed
 	released atomic.Bool // Added no longer uses it
 
 	fenced bool // a removal has overtaken it; see fence.go
@@ -47,20 +46,28 @@ const (
 	addDone
 	addRemoved
 	addRefused
+	addShort
 	addFailed
 )
 
-// Added implements node.Adder.
+// Added implements store.Adder.
 func (a *pendingAdd) Added(err error) {
+	if err == store.ErrTooFewNodes {
+		a.short.Store(true)
+	}
 	if a.push {
 		err = nil
 	}
 	switch err {
-	case nil:
+	case nil, store.ErrTooFewNodes:
 		if a.left.Add(-1) > 0 {
 			return
 		}
-		a.outcome.CompareAndSwap(addWaits, addDone)
+		outcome := addDone
+		if a.short.Load() {
+			outcome = addShort
+		}
+		a.outcome.CompareAndSwap(addWaits, outcome)
 	case store.ErrRefused:
 		a.outcome.CompareAndSwap(addWaits, addRefused)
 	case store.ErrRemoved:
@@ -70,28 +77,33 @@ func (a *pendingAdd) Added(err error) {
 		a.outcome.CompareAndSwap(addWaits, addFailed)
 	}
 	a.fence.take().pass()
-	wake := a.wake
+	wake := a.s.wake
 	a.released.Store(true)
 	wake()
 }
 
-// isInExec reports whether its reply is a part of the reply to EXEC.
-func (a *pendingAdd) isInExec() bool { return a.heldFrom != a.at }
+// Keeps implements model.Keeper.
+func (a *pendingAdd) Keeps() bool { return a.keeps }
 
 // idReply is the length of the reply to ADDJOB: "+", an ID, and the end of the line.
 const idReply = 1 + 40 + 2
 
-// If this many ADDJOBs wait, or their jobs have this many bytes, the session executes no more commands.
-const (
-	pendingAddsMax     = 1024
-	pendingAddBytesMax = 4 << 20
-)
+// maxNamedQueue limits pendingAdd.queue, in bytes.
+const maxNamedQueue = 256
+
+// adds has what the pendingAdds of a session share.
+type adds struct {
+	spare      []*pendingAdd // reused for the next commands
+	fence      *fence        // the latest one; may be nil
+	clientLeft bool          // the client has closed its side of the connection
+	now        int64         // the time during the current Settle; 0 until a pendingAdd needs it
+}
 
 // Add adds a job and replies with its ID. If other nodes must have copies, the reply is sent only when they do. timeout
 // is the maximum wait in milliseconds; 0 means no limit. With async, the reply is sent at once.
 func (s *Session) Add(spec *store.Spec, timeout int64, async bool) {
 	a := s.takePendingAdd(1, false)
-	spec.Adder = a
+	spec.Adder, a.keeps = a, s.InExec && s.exemptJob(spec)
 	id, waits, err := s.Node.Queues.Add(spec, async, &s.Logged)
 	if !waits {
 		s.sparePendingAdd(a)
@@ -107,23 +119,29 @@ func (s *Session) Add(spec *store.Spec, timeout int64, async bool) {
 	}
 	WriteIDStatus(&s.Reply, &id)
 	if waits {
-		a.id, a.bytes, a.unique = id, len(spec.Body), len(spec.Unique) > 0
-		s.awaitCopies(a, len(s.Reply.B)-idReply, timeout)
+		a.id, a.unique = id, len(spec.Unique) > 0
+		if spec.Fair && len(spec.Queue) <= maxNamedQueue {
+			a.queue = append(a.queue, spec.Queue...)
+		}
+		s.awaitCopies(a, len(s.Reply.B)-idReply, len(spec.Body), timeout)
 	}
 }
 
 // takePendingAdd returns a pendingAdd for some jobs. If they do not wait for copies, it can be used again.
 func (s *Session) takePendingAdd(jobs int, push bool) *pendingAdd {
-	if len(s.spareAdds) == 0 {
-		s.spareAdds = append(s.spareAdds, &pendingAdd{wake: s.wake})
+	if len(s.adds.spare) == 0 {
+		s.adds.spare = append(s.adds.spare, &pendingAdd{s: s})
 	}
-	last := len(s.spareAdds) - 1
-	a := s.spareAdds[last]
-	if s.spareAdds = s.spareAdds[:last]; a.released.Load() {
-		*a = pendingAdd{wake: s.wake}
+	last := len(s.adds.spare) - 1
+	a := s.adds.spare[last]
+	s.adds.spare = s.adds.spare[:last]
+	if a.released.Load() {
+		queue := a.queue[:0]
+		*a = pendingAdd{s: s}
+		a.queue = queue
 	}
 	a.left.Store(int32(jobs))
-	a.push = push
+	a.push, a.keeps = push, false
 	return a
 }
 
@@ -132,123 +150,121 @@ const maxSpareAdds = 16
 
 // sparePendingAdd keeps a pendingAdd for later commands. Added must not be called for it any more.
 func (s *Session) sparePendingAdd(a *pendingAdd) {
-	if len(s.spareAdds) < maxSpareAdds {
-		s.spareAdds = append(s.spareAdds, a)
+	if len(s.adds.spare) < maxSpareAdds {
+		s.adds.spare = append(s.adds.spare, a)
 	}
 }
 
-// awaitCopies makes the reply that begins at the position at wait for copies.
-func (s *Session) awaitCopies(a *pendingAdd, at int, timeout int64) {
-	a.at, a.heldFrom, a.size, a.replaces = at, at, len(s.Reply.B)-at, s.replacement != nil
-	if s.InExec { // a pop is acknowledged when its part of the reply has arrived
-		a.heldFrom = s.execStart
-	}
+// awaitCopies makes the reply that begins at the position at wait for copies. bytes is the size of the jobs.
+func (s *Session) awaitCopies(a *pendingAdd, at, bytes int, timeout int64) {
+	a.replaces = s.atomic.replacement != nil
 	if timeout > 0 {
 		a.until = s.copiesDeadline(timeout)
 	}
 	if s.Commands.Timed {
 		a.began = s.Ticks()
 	}
-	s.pendingAdds = append(s.pendingAdds, a)
-	s.pendingAddBytes += a.bytes
+	s.Out.Reserve(&a.slot, a, at, bytes, s.InExec)
 }
 
-// WaitsForCopies reports whether an ADDJOB waits.
-func (s *Session) WaitsForCopies() bool { return len(s.pendingAdds) > 0 }
-
-// addsBlock reports whether an ADDJOB must finish before the next command can be executed.
-func (s *Session) addsBlock() bool {
-	return s.WaitsForCopies() && (s.parked != nil || len(s.pendingAdds) >= pendingAddsMax || s.pendingAddBytes >= pendingAddBytesMax)
+// Step implements output.Pending. The reply stays as it is if the copies exist, and otherwise becomes an error.
+func (a *pendingAdd) Step() bool {
+	s := a.s
+	switch s.outcomeOf(a) {
+	case addWaits:
+		return a.endIfHopeless()
+	case addDone:
+		if a.began != 0 {
+			s.Stats.Copies.Add(time.Duration(s.Ticks() - a.began))
+		}
+		if a.unique {
+			s.Logged.Add(s.Node.Shards.Logged())
+		} else if !a.push && a.released.Load() {
+			s.sparePendingAdd(a)
+		}
+	case addFailed:
+		if taken := asTaken(a.err); taken != nil {
+			s.Out.Replace(&a.slot, func() { WriteIDStatus(&s.Reply, &taken.ID) })
+		} else {
+			a.fail(fault.Text(a.err))
+		}
+	case addRemoved:
+		a.fail("NOREPL job removed (expired?) before the requested replication level was achieved")
+	case addShort:
+		text := "NOREPL Not enough reachable nodes for the requested replication level"
+		if a.push {
+			text += ", so the command may or may not take effect"
+		}
+		a.failCopies(text)
+	case addRefused:
+		a.failRefused()
+	}
+	return true
 }
 
-// settlePendingAdds completes the ADDJOBs whose wait is over. It reports whether more replies can be sent now.
-func (s *Session) settlePendingAdds() bool {
-	if len(s.pendingAdds) == 0 {
+// failRefused answers a job whose copies the peers have refused.
+func (a *pendingAdd) failRefused() {
+	text := "NOREPL no other node can hold a copy now: they have no memory or disk space left, or have paused the queue"
+	err := a.s.Node.Admission.RefuseForCopies(a.queue, store.ErrRefused)
+	if err != store.ErrRefused && !a.keeps { // OOM would say that nothing was added
+		text = fault.Text(err)
+	}
+	a.failCopies(text)
+}
+
+// endIfHopeless ends the wait if the node has lost the majority or the timeout has passed. It reports whether it has.
+func (a *pendingAdd) endIfHopeless() bool {
+	s := a.s
+	if s.Node.Peers.LacksMajority() && s.forwarded == nil && !a.slot.InExec() {
+		a.Cancel()
+		a.fail("NOREPL This node cannot confirm the command, which may or may not take effect: " + peers.NoMajority)
+		return true
+	}
+	if s.Sickness() != nil && !s.Client.Killed.Load() {
+		s.Client.Kill() // no copy will be confirmed, and the AOF may be unable to take the job back
+	}
+	if s.adds.now == 0 {
+		s.adds.now = s.Node.Clock.Now()
+	}
+	if a.until == 0 || s.adds.now < a.until {
 		return false
 	}
-	readyBefore, now := len(s.Ready()), int64(0)
-	kept := s.pendingAdds[:0]
-	s.nextAddTimeout = 0
-	moved := 0       // how many bytes the following replies have moved
-	was, is := -1, 0 // where the latest whole reply began, and where it begins now
-	for i, a := range s.pendingAdds {
-		if a.heldFrom != was {
-			was, is = a.heldFrom, a.heldFrom+moved
-		}
-		a.at, a.heldFrom = a.at+moved, is
-		if a.errand != nil {
-			over, by := s.settleErrand(a)
-			if moved += by; over {
-				s.pendingAddBytes -= a.bytes
-			} else {
-				kept = append(kept, a)
-			}
-			continue
-		}
-		text := ""
-		switch s.outcomeOf(a) {
-		case addDone:
-			if a.began != 0 {
-				s.Stats.Copies.Add(time.Duration(s.Ticks() - a.began))
-			}
-			if a.unique {
-				s.Logged.Add(s.Node.Shards.Logged())
-			} else if !a.push && a.released.Load() {
-				s.sparePendingAdd(a)
-			}
-		case addFailed:
-			if taken := asTaken(a.err); taken != nil {
-				s.replaceID(a, &taken.ID)
-			} else {
-				text = fault.Text(a.err)
-			}
-		case addRemoved:
-			text = "NOREPL job removed (expired?) before the requested replication level was achieved"
-		case addRefused:
-			text = "NOREPL no other node can hold a copy now: they have no memory or disk space left, or have paused the queue"
-		default:
-			if s.Node.Peers.LacksMajority() && s.guest == nil && !a.isInExec() {
-				s.cancel(s.pendingAdds[i : i+1])
-				text = "NOREPL This node cannot confirm the command, which may or may not take effect: " + peers.NoMajority
-				break
-			}
-			if s.Sickness() != nil && !s.Client.Killed.Load() {
-				s.Client.Kill() // no copy will be confirmed, and the AOF may be unable to take the job back
-			}
-			if now == 0 {
-				now = s.Node.Clock.Now()
-			}
-			if a.until != 0 && now >= a.until {
-				unattended := a.replaces && s.clientLeft
-				if a.push || unattended {
-					s.abandon(kept, s.pendingAdds[i:])
-					return true
-				}
-				text = s.giveUp(a)
-			}
-			if text == "" {
-				s.timeOutBy(a.until)
-				kept = append(kept, a)
-				continue
-			}
-		}
-		s.pendingAddBytes -= a.bytes
-		if text != "" {
-			moved += s.replaceReply(a, func() { s.Reply.Error(text) })
-		}
+	unattended := a.replaces && s.adds.clientLeft
+	if a.push || unattended { // it cannot be taken back and lacks copies, so neither success nor an error would be true
+		s.Out.Abandon(&a.slot)
+		s.parked, s.Closing = nil, true
+		return true
 	}
-	clear(s.pendingAdds[len(kept):])
-	s.pendingAdds = kept
-	return len(s.Ready()) > readyBefore
+	text := s.giveUp(a)
+	if text != "" {
+		a.failCopies(text)
+	}
+	return text != ""
 }
 
-// timeOutBy makes the session settle its waiting replies at a time at the latest; 0: never.
-func (s *Session) timeOutBy(at int64) {
-	earliest := s.nextAddTimeout == 0 || at < s.nextAddTimeout
-	if at != 0 && earliest {
-		s.nextAddTimeout = at
+func (a *pendingAdd) fail(text string) { a.s.Out.Replace(&a.slot, func() { a.s.Reply.Error(text) }) }
+
+// failCopies is fail for a job that has too few copies.
+func (a *pendingAdd) failCopies(text string) {
+	if a.keeps {
+		text += "; the job is kept, because its EXEC removes others"
+	}
+	a.fail(text)
+}
+
+// Due implements output.Pending.
+func (a *pendingAdd) Due() int64 { return a.until }
+
+// Cancel implements output.Pending. It withdraws the job if that is allowed, or the job would wait for copies until its TTL ends.
+func (a *pendingAdd) Cancel() {
+	a.s.keepReplacement(a)
+	if !a.push && !a.replaces && a.outcome.Load() == addWaits {
+		_, _, _, _ = a.s.Node.Queues.GiveUp(&a.id, &shards.AOFPos{})
 	}
 }
+
+// Suppress implements output.Reserved. The node adds the jobs without the session's help.
+func (a *pendingAdd) Suppress() {}
 
 // giveUpRetry is the time until the next attempt if an ADDJOB could not be given up, in milliseconds.
 const giveUpRetry = 1000
@@ -280,24 +296,24 @@ func (s *Session) LimitCopiesWait(ms int64) {
 		return
 	}
 	until := s.Node.Clock.Now() + ms
-	s.clientLeft = true
-	for _, a := range s.pendingAdds {
+	s.adds.clientLeft = true
+	for i := range s.Out.NumReserved() {
+		a, ok := s.Out.Reserved(i).(*pendingAdd)
+		if !ok {
+			continue
+		}
 		if a.until == 0 || a.until > until {
 			a.until = until
 		}
+		s.keepReplacement(a)
 	}
-	s.timeOutBy(until)
+	s.Out.StepBy(until)
 }
 
-// abandon ends the connection without the replies of the late adds and all after them. The client of the first one has
-// closed its side. It cannot be taken back, and its copies do not exist, so there is no true answer.
-func (s *Session) abandon(kept, late []*pendingAdd) {
-	s.Reply.B, s.parked, s.Closing = s.Reply.B[:late[0].heldFrom], nil, true
-	s.cancel(late)
-	s.pendingAdds = kept
-	for k := len(kept); k > 0 && kept[k-1].heldFrom == late[0].heldFrom; k-- { // of the same EXEC
-		s.cancel(kept[k-1 : k])
-		s.pendingAdds = kept[:k-1]
+// keepReplacement is called when the client may not see the reply to an ADDJOB. If its job replaces another one, it must then stay.
+func (s *Session) keepReplacement(a *pendingAdd) {
+	if a.replaces && !a.push {
+		s.Node.Queues.KeepWaiting(&a.id)
 	}
 }
 
@@ -306,72 +322,4 @@ func asTaken(err error) *store.Taken {
 	var taken *store.Taken
 	errors.As(err, &taken)
 	return taken
-}
-
-// replaceID replaces the ID in the reply of an ADDJOB, because another job has its key.
-func (s *Session) replaceID(a *pendingAdd, id *jobid.ID) {
-	copy(s.Reply.B[a.at+1:], id.String())
-}
-
-// replaceReply replaces a reply that has waited by the one that write writes. It returns how many bytes the following replies have
-// moved.
-func (s *Session) replaceReply(a *pendingAdd, write func()) int {
-	at := a.at
-	end := len(s.Reply.B)
-	write()
-	reply := slices.Clone(s.Reply.B[end:])
-	s.Reply.B = slices.Replace(s.Reply.B[:end], at, at+a.size, reply...)
-	moved := len(reply) - a.size
-	for i := range s.sent {
-		if d := &s.sent[i]; d.start >= s.sentBytes+uint64(at) {
-			d.start += uint64(moved)
-			d.end += uint64(moved)
-		}
-	}
-	return moved
-}
-
-// cancel gives up ADDJOBs that wait, because their client is gone. Otherwise their jobs would wait for copies until their
-// TTL ends.
-func (s *Session) cancel(adds []*pendingAdd) {
-	for _, a := range adds {
-		if a.errand != nil {
-			a.errand.Abandon()
-			s.forgetErrand(a.errand)
-		} else if !a.push && !a.replaces && a.outcome.Load() == addWaits {
-			_, _, _, _ = s.Node.Queues.GiveUp(&a.id, &shards.AOFPos{})
-		}
-	}
-}
-
-// forgetPendingAdds removes the ADDJOBs from the given position on, because their replies are suppressed. Their jobs
-// are still added.
-func (s *Session) forgetPendingAdds(from int) {
-	for k := len(s.pendingAdds); k > 0 && s.pendingAdds[k-1].at >= from; k-- {
-		if w := s.pendingAdds[k-1].errand; w != nil { // it began in a hold
-			w.Finish(&s.Logged)
-			s.forgetErrand(w)
-		}
-		s.pendingAddBytes -= s.pendingAdds[k-1].bytes
-		s.pendingAdds[k-1] = nil
-		s.pendingAdds = s.pendingAdds[:k-1]
-	}
-}
-
-// park stores a command that must wait for the ADDJOBs before it.
-func (s *Session) park(args [][]byte) {
-	s.parked = make([][]byte, len(args))
-	for i, a := range args {
-		s.parked[i] = append([]byte{}, a...)
-	}
-}
-
-// Parked reports whether a command is stored by park. ExecuteParked executes it.
-func (s *Session) Parked() bool { return s.parked != nil }
-
-// ExecuteParked executes the stored command. The ADDJOBs before it must be done.
-func (s *Session) ExecuteParked() {
-	args := s.parked
-	s.parked = nil
-	s.Execute(args)
 }

@@ -26,7 +26,7 @@ func leavesNoTrace(cmd *Command) bool { return cmd.Name == "publish" || isStatel
 
 // deferCommand puts a local command behind the last request. It returns false if the command must be parked.
 func (s *Session) deferCommand(cmd *Command, args, full [][]byte) bool {
-	q := &s.requests
+	q := &s.leader.requests
 	unseen := cmd.IsAddJob || leavesNoTrace(cmd)
 	if !unseen || q.sent < len(q.line) || !s.mayHoldReply() || s.mayNeedRules(cmd) {
 		return false
@@ -47,7 +47,7 @@ func (s *Session) deferCommand(cmd *Command, args, full [][]byte) bool {
 
 // requestsName reports whether a request may see the queue with a hash.
 func (s *Session) requestsName(queue uint16) bool {
-	return slices.ContainsFunc(s.requests.line, func(r *request) bool {
+	return slices.ContainsFunc(s.leader.requests.line, func(r *request) bool {
 		if r.reach == nil {
 			r.reach = new(s.reachOf(r.cmd, s.fullWordsOf(r), r.tx))
 		}
@@ -58,22 +58,24 @@ func (s *Session) requestsName(queue uint16) bool {
 // awaitsDeferred reports whether a command must wait for the deferred ADDJOBs.
 func (s *Session) awaitsDeferred(cmd *Command, full [][]byte) bool {
 	r := s.reachOf(cmd, full, s.tx)
-	return r.afterAll || r.removes || slices.ContainsFunc(s.requests.deferredAdds, r.dependsOn)
+	return r.afterAll || r.removes || slices.ContainsFunc(s.leader.requests.deferredAdds, r.dependsOn)
 }
 
 // runDeferred runs the commands behind a request that has its reply. It returns the part of r.after that follows their replies.
 func (s *Session) runDeferred(r *request) (rest []byte) {
-	tx, mode, earlier, quiet := s.tx, s.replyMode, s.history, s.quiet
-	defer func() { s.tx, s.replyMode, s.history, s.quiet = tx, mode, earlier, quiet }()
-	s.tx, s.replyMode, s.history, s.quiet = nil, repliesOn, history{}, false
+	defer s.restore(s.save())
+	s.tx, s.attempt = nil, attempt{}
+	s.Out.SetReplies(true, false)
 	s.lastTick = s.Ticks() // the wait does not count for the commands
-	q, written := &s.requests, 0
+	q, written := &s.leader.requests, 0
 	for _, d := range r.deferred {
-		s.Reply.B, written = append(s.Reply.B, r.after[written:d.at]...), d.at
-		if q.bytes -= d.size(); d.adds {
+		s.Out.Append(r.after[written:d.at])
+		written = d.at
+		q.bytes -= d.size()
+		if d.adds {
 			q.deferredAdds = q.deferredAdds[1:]
 		}
-		s.beginReply()
+		s.Out.BeginReply()
 		args, _, _ := resp.CutCommand(d.words, nil)
 		if cmd, full, refusal := s.admit(args); refusal != "" { // the user or the node may have changed
 			s.Reply.Error(refusal)

@@ -1,45 +1,76 @@
-// Package session is the conversation with one client. It executes commands and collects the replies. It does not
-// depend on sockets, and it does not know what each command does.
+// Package session is the conversation with one client. It admits commands, decides where and when they run, and keeps their
+// replies in order. It does not use sockets, and the handlers of most commands are in package command.
 //
-// A [Session] never blocks. If a command has to wait (GETJOB for a job, or ADDJOB for copies), [Session.Halt] returns
-// true, and the connection calls [Session.Settle] when it is woken.
+// # Parts
 //
-// Read session.go and exec.go first. The other files are:
+// A [Session] consists of parts that own their state. Each is a package below this one:
 //
-//	replies.go        the replies that are not sent yet
-//	deliveries.go     jobs in replies that may not arrive
-//	worker.go         tells the broker which queues and jobs the client has
-//	commands.go       finds and counts commands; unknown.go refuses the others
-//	databases.go      SELECT
-//	starting.go       commands that wait for the settings of queues after a start
-//	inquiry.go        the requests of the CLUSTER forms
-//	held.go           GETJOB HELD
-//	waitjob.go        WAITJOB
-//	translation.go   clients of other protocols
-//	tracking.go       CLIENT TRACKING
-//	waiting.go        GETJOB
-//	turns.go          a GETJOB for both plain queues and those of the leader
-//	copies.go         ADDJOB
-//	pipeline.go       which commands run while earlier ones wait for copies
-//	fence.go          keep their removals from other nodes meanwhile
-//	owners.go         ACKJOB, NACK and the other commands that run at the owners of their jobs
-//	lists.go          LPUSH, BRPOP, LMOVE and the like
-//	transaction.go    MULTI and EXEC
-//	atomic.go         makes a list command atomic, or those of an EXEC
-//	watch.go          WATCH
-//	routes.go         asks package route where a command or transaction runs
-//	requests.go       commands that wait for the leader
-//	surveys.go        reads of queues that are no lists
-//	forwarding.go     send them to the leader, and pass its replies on
-//	deferred.go       run local commands between them
-//	timeouts.go       answer them in time if the leader does not
-//	repeats.go        repeat them if the leader fails
-//	guest.go          run them at the leader
-//	presence.go       keep jobs from consumers at silent nodes
-//	pushes.go         what clients get without a command for it: MONITOR, and messages of channels
-//	subscriptions.go  SUBSCRIBE and UNSUBSCRIBE
-//	rights.go         which user may run which command
-//	job_rights.go     which user may use the id of a job
+//	access      Session.Access      the user, its rights, and the database
+//	output      Session.Out         unsent replies, the slots of those that wait, and the jobs in them
+//	consumer    Session.Consumer    the client's queues, latest deliveries and held jobs
+//	subscriber  Session.Subscriber  MONITOR, messages of channels, and CLIENT TRACKING
+//	table       Session.Commands    the names and statistics of commands, shared by all sessions
+//
+// Package route decides at which node a command runs.
+//
+// # Waiting
+//
+// A command that waits for a job, for copies or for the leader does not block the goroutine. It leaves an [output.Pending], and the
+// connection calls [Session.Settle] when it is woken or at [Session.Deadline]. [Session.Halt] says whether further commands may run
+// meanwhile. pending.go says how to add a kind of wait.
+//
+// [Session.WaitLogged] blocks until the AOF is safe. These block until other nodes answer or a timeout passes:
+//
+//   - a [FanOut], as for commands with the option CLUSTER
+//   - looking up the queue of a job for a user who is limited to some queues
+//   - a command for the owners of jobs, if it is in an EXEC or CLIENT REPLY suppresses its reply
+//   - SUBSCRIBE and UNSUBSCRIBE, so that other nodes count the subscriber correctly
+//
+// # Files
+//
+// Read session.go, exec.go and pending.go first. Every command also passes through some of these:
+//
+//	commands.go       what the session knows about a command; unknown.go refuses other names
+//	job_rights.go     rights to jobs that other nodes hold
 //	memory.go         what the client holds, and refusals for maxmemory-clients
-//	buffers.go        memory for large replies
+//	translation.go    clients of other protocols
+//	audit.go          logs commands that delete in bulk, pause or reconfigure
+//
+// Commands that wait:
+//
+//	getjob.go         GETJOB; worker.go ties its jobs to the connection
+//	lists.go          LPUSH, BRPOP, LMOVE and the like
+//	waiting.go        the wait of GETJOB and blocking pops
+//	waitjob.go        WAITJOB
+//	ranges.go         the wait of a large range for memory
+//	copies.go         the wait of ADDJOB and pushes for their copies
+//	owners.go         ACKJOB, NACK and the other commands that run at the owners of their jobs
+//	pipeline.go       which commands run while earlier ones wait; fence.go withholds their removals
+//	fanout.go         commands that ask all nodes
+//	flush.go          waits for the messages between them
+//	pull.go           gets their jobs for GETJOB NOHANG
+//	subscriptions.go  SUBSCRIBE, UNSUBSCRIBE and MONITOR
+//
+// Transactions:
+//
+//	transaction.go    MULTI and EXEC
+//	watch.go          WATCH
+//	atomic.go         makes a list command atomic, or those of an EXEC
+//	additions.go      admits the additions of an EXEC together, after a dry run by package forecast
+//	deletions.go      runs DELJOB and QPURGE for the cluster after the additions of their EXEC
+//
+// Requests, which are commands that need the leader or data of other nodes:
+//
+//	routes.go         asks package route where a command or transaction runs
+//	requests.go       the line of requests; attempt.go has the context in which one runs
+//	starting.go       requests that wait for the settings of queues after a start
+//	queries.go        reads of queues that are no lists; key_listing.go finds the lists of other nodes
+//	forwarding.go     sends requests to the leader, and passes its replies on
+//	relay.go          passes a large range on in pieces
+//	turns.go          splits a GETJOB for both plain queues and those of the leader
+//	deferred.go       runs local commands between requests
+//	timeouts.go       answers requests in time if the leader does not
+//	repeats.go        repeats requests if the leader fails
+//	forwarded.go      runs requests at the leader
+//	presence.go       keeps jobs from consumers at silent nodes
 package session

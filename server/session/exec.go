@@ -2,14 +2,15 @@ package session
 
 import (
 	"fmt"
-	"strings"
 	"time"
 
-	"github.com/disqo/disqo/server/arg"
 	"github.com/disqo/disqo/server/broker"
-	"github.com/disqo/disqo/server/catalog"
-	"github.com/disqo/disqo/server/fault"
-	"github.com/disqo/disqo/server/route"
+	"github.com/disqo/disqo/server/command/catalog"
+	"github.com/disqo/disqo/server/internal/fault"
+	"github.com/disqo/disqo/server/node/admission"
+	"github.com/disqo/disqo/server/session/access"
+	"github.com/disqo/disqo/server/session/route"
+	"github.com/disqo/disqo/server/session/table"
 )
 
 // BeginBatch must be called before the commands of one read. now is the current time.
@@ -18,7 +19,7 @@ func (s *Session) BeginBatch(now time.Time) { s.lastTick = int64(now.Sub(s.Start
 // Execute executes one command. args belong to the caller.
 func (s *Session) Execute(args [][]byte) {
 	s.AddPushes()
-	from := s.beginReply()
+	from := s.Out.BeginReply()
 	cmd, full, fault := s.admit(args)
 	switch {
 	case fault != "":
@@ -30,20 +31,21 @@ func (s *Session) Execute(args [][]byte) {
 		s.Reply.Error("ERR WATCH inside MULTI is not allowed")
 	case s.tx != nil && cmd.Flags&catalog.Immediate == 0:
 		s.queue(cmd, args)
-		s.tx.database = s.databaseAfter(s.tx.database, cmd, args)
+		s.tx.database = s.Access.DatabaseAfter(s.tx.database, &cmd.Traits, args)
 	case s.WaitsForCopies() && !s.mayOvertake(cmd, full, s.tx):
 		s.park(args)
 		return
-	case len(s.requests.line) == 0 && s.guest == nil && s.Node.Peers.Standalone():
+	case len(s.leader.requests.line) == 0 && s.forwarded == nil && s.Node.Peers.Standalone():
 		s.runHere(cmd, args, full)
 	case !s.dispatch(cmd, args, full):
 		s.park(args)
 		return
 	}
-	if s.endReply(from); s.tracking != nil && fault == "" {
-		s.invalidateReply(cmd, args)
+	s.Out.EndReply(from)
+	if s.Subscriber.Tracks() && fault == "" {
+		s.Subscriber.InvalidateReply(&cmd.Traits, args, s.tx != nil, s.tx != nil && s.tx.aborted)
 	}
-	if len(s.requests.line) > 0 {
+	if len(s.leader.requests.line) > 0 {
 		s.deferReplies(from)
 		s.advance()
 	}
@@ -52,66 +54,44 @@ func (s *Session) Execute(args [][]byte) {
 // admit finds a command and checks whether the client may run it now. The checks have the same order as in Disque.
 // full are the arguments with the full names of queues. fault is the text of an error reply, or "".
 func (s *Session) admit(args [][]byte) (cmd *Command, full [][]byte, refusal string) {
-	if cmd = s.find(args[0]); cmd == nil {
+	cmd = s.find(args[0])
+	if cmd == nil {
 		return nil, nil, s.refuseUnknown(args)
 	}
-	if !cmd.validArgCount(args) {
-		return cmd, nil, cmd.argCountError(args)
+	if !table.ValidArgCount(cmd.Command, args) {
+		return cmd, nil, table.ArgCountError(cmd.Command, args)
 	}
 	cfg := s.Config.Get()
-	args = s.withFullNames(cmd, args, cfg)
+	if database := s.nextDatabase(); database != "" {
+		args = access.FullNamesIn(database, &cmd.Traits, args, cfg)
+	}
 	if cmd.Flags&catalog.BeforeAuth == 0 {
-		u := s.user(cfg)
+		u := s.Access.Refresh(cfg)
 		if u == nil {
 			return cmd, nil, string(fault.ErrNoAuth)
 		}
 		if !u.Unlimited() {
-			if refusal := s.permits(u, cmd, args); refusal != "" {
+			if refusal := s.Access.Check(u, &cmd.Traits, cmd.ActsAs, args); refusal != "" {
 				return cmd, nil, refusal
 			}
 		}
 	}
 	if s.Reply.Proto == 2 && s.Client.Subscribed() && cmd.Flags&catalog.Subscribed == 0 && !s.InExec {
-		return cmd, nil, "ERR Can't execute '" + fullName(cmd, args) + "': only (P|S)SUBSCRIBE / (P|S)UNSUBSCRIBE / PING / QUIT / RESET are allowed in this context"
+		return cmd, nil, "ERR Can't execute '" + table.FullName(cmd.Command, args) + "': only (P|S)SUBSCRIBE / (P|S)UNSUBSCRIBE / PING / QUIT / RESET are allowed in this context"
 	}
 	if cmd.Flags&catalog.Loading == 0 && s.Loading() {
 		return cmd, nil, "LOADING Disqo is loading the dataset in memory"
 	}
-	if sick := s.Sickness(); sick != nil && s.guest == nil && cmd.Flags&(catalog.Write|catalog.Immediate) == catalog.Write { // EXEC must end its MULTI
+	if sick := s.Sickness(); sick != nil && s.forwarded == nil && cmd.Flags&(catalog.Write|catalog.Immediate) == catalog.Write { // EXEC must end its MULTI
 		return cmd, nil, s.sickError(sick)
 	}
-	if s.sentAway && cmd.Flags&catalog.Write != 0 { // the client has stayed
-		s.sentAway = s.Node.Self.Leaving()
+	if s.Consumer.IsSentAway() && cmd.Flags&catalog.Write != 0 {
+		s.Consumer.Stayed()
 	}
 	if s.tx != nil && cmd.Flags&catalog.NotInMulti != 0 {
 		return cmd, nil, "ERR " + cmd.Name + " is not allowed in MULTI"
 	}
 	return cmd, args, ""
-}
-
-// recentCommand is a command with its name as the client has written it.
-type recentCommand struct {
-	name []byte
-	cmd  *Command
-}
-
-// find is Commands.Find. It remembers some commands, because a worker repeats few: GETJOB, WORKING, ACKJOB and perhaps ADDJOB.
-func (s *Session) find(name []byte) *Command {
-	for i := range s.recent {
-		if r := &s.recent[i]; string(r.name) == string(name) {
-			return r.cmd
-		}
-	}
-	cmd := s.Commands.Find(name)
-	if s.guest != nil || s.translated { // nodes may rename commands differently
-		cmd = s.Commands.original[string(name)]
-	}
-	if cmd != nil {
-		oldest := s.recent[len(s.recent)-1].name
-		copy(s.recent[1:], s.recent[:])
-		s.recent[0] = recentCommand{append(oldest[:0], name...), cmd}
-	}
-	return cmd
 }
 
 // Check returns the text of the error with which Execute would refuse a command before it runs it, or "".
@@ -125,35 +105,29 @@ func (s *Session) Check(args [][]byte) (refusal string) {
 	return refusal
 }
 
-// fullName returns the name of a command, with its subcommand if it has one: "client|list".
-func fullName(cmd *Command, args [][]byte) string {
-	if len(args) > 1 {
-		sub := arg.Lower(args[1][:min(len(args[1]), longestName)])
-		if line, _ := catalog.UsageOf(strings.ToUpper(cmd.Name + " " + sub)); line != "" {
-			return cmd.Name + "|" + sub
-		}
-	}
-	return cmd.Name
-}
-
 // run executes an admitted command.
 func (s *Session) run(cmd *Command, args [][]byte) {
 	s.Client.Command.Store(&cmd.Name)
-	checked := s.InExec && cmd.Lists != route.NoLists // EXEC has decided for all its list commands
-	if !checked && s.memoryFull() && s.needsMemory(cmd) {
-		s.Fail(fault.ErrOOM)
-		return
+	if !s.Node.Shards.StaysAmple(0) {
+		if err := s.askAdmission(cmd); err != nil {
+			s.Fail(err)
+			return
+		}
 	}
 	secret := cmd.Flags&catalog.Secret != 0
-	if s.Monitors.Any() && !secret && !s.quiet {
+	if s.Monitors.Any() && !secret && !s.attempt.counted {
 		s.Monitors.Send(s.Client, args)
 	}
-	cmd.Run(s, args)
+	if cmd.audit == nil || cmd.OtherPort { // such a command only refuses, and its arguments are unchecked
+		cmd.Run(s, args)
+	} else {
+		s.runAudited(cmd, args)
+	}
 	now := s.Ticks()
 	took := time.Duration(now - s.lastTick)
 	s.lastTick = now
-	if !s.quiet {
-		cmd.count(s.stripe, took, s.Commands.Timed)
+	if !s.attempt.counted {
+		cmd.Count(s.stripe, took, s.Commands.Timed)
 	}
 	cfg := s.Config.Get()
 	if !secret {
@@ -166,31 +140,34 @@ func (s *Session) run(cmd *Command, args [][]byte) {
 	s.Latency.Note(cfg.LatencyMonitorThreshold, event, took)
 }
 
-// memoryFull reports whether memory is full, although everything that may go was evicted.
-func (s *Session) memoryFull() bool {
-	return s.Node.Shards.MemoryLevel() >= 2 && !s.Node.Shards.EvictDelivered()
-}
-
-// needsMemory reports whether a command is refused when memory is full. Unlike in Redis, moves between lists go on,
-// because consumers empty a list with them.
-func (s *Session) needsMemory(cmd *Command) bool {
-	if cmd.Lists == route.MovesToList {
-		return s.Node.Shards.MemoryLevel() >= 2 && !s.Node.Queues.MovesWhenFull()
+// askAdmission returns why the node has no memory for a command that adds no job. The others ask when they know their growth.
+func (s *Session) askAdmission(cmd *Command) error {
+	changesHeldJobs := cmd.Flags&(catalog.NamesJobs|catalog.NamesQueue) != 0 // like NACK and KICK, which do not grow
+	decidedByExec := s.InExec && cmd.Lists != route.NoLists
+	switch {
+	case decidedByExec, cmd.IsAddJob, cmd.Lists.Adds():
+	case cmd.Lists == route.MovesToList:
+		return s.Node.Admission.Admit(nil, 0, admission.FollowUp)
+	case cmd.Flags&catalog.DenyOOM != 0 && !changesHeldJobs:
+		return s.Node.Admission.Admit(nil, 0, admission.Control)
+	default:
+		s.Node.Shards.EvictDelivered()
 	}
-	return cmd.Flags&catalog.DenyOOM != 0 && !cmd.AtOwner // otherwise the owner decides
+	return nil
 }
 
 // Fail replies with an error.
 func (s *Session) Fail(err error) {
 	refusal := fault.Of(err)
-	if _, s.hitLimit = refusal.(fault.Limit); s.hitLimit || s.history.mayHavePushed() {
+	_, s.atomic.hitLimit = refusal.(fault.Limit)
+	if s.atomic.hitLimit || s.attempt.history.mayHavePushed() {
 		s.Refuse(refusal)
 	} else {
 		s.Reply.Error(refusal.Error())
 	}
 }
 
-// Refuse replies to the current command with an error that Redis does not have; see Refusal.
+// Refuse replies to the current command with an error that Redis does not have; see fault.Refusal.
 func (s *Session) Refuse(err error) {
 	s.Reply.Error(fault.Refusal(s.Client.LastCommand(), s.unlessPushed(fault.Text(err))))
 }
@@ -203,6 +180,14 @@ const keepIDs = 64
 
 // sickError is the error of a node that cannot work. It has the code for which clients go to another node.
 func (s *Session) sickError(sick *broker.Sickness) string {
-	s.SendAway()
+	s.Consumer.SendAway()
 	return "LEAVING This node cannot work, please connect to a different one: " + sick.Reason
+}
+
+// nextDatabase returns the prefix of the database that the next command uses. In MULTI, a queued SELECT has changed it already.
+func (s *Session) nextDatabase() string {
+	if s.tx != nil {
+		return s.tx.database
+	}
+	return s.Access.Database()
 }

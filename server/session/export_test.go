@@ -5,18 +5,6 @@ package session
 
 const ErrExecFull = errExecFull
 
-// Span returns where the bytes of the job are among all replies.
-func (d *Delivery) Span() (start, end uint64) { return d.start, d.end }
-
-// Jobs returns the jobs in replies that may not have arrived.
-func (s *Session) Jobs() []Delivery { return s.sent }
-
-// SentBytes returns how many bytes of replies were sent.
-func (s *Session) SentBytes() uint64 { return s.sentBytes }
-
-// SetSentBytes pretends that so many bytes of replies were sent.
-func (s *Session) SetSentBytes(n uint64) { s.sentBytes = n }
-
 // SetHalted pretends that Settle found that no command can be executed.
 func (s *Session) SetHalted() { s.halted = true }
 

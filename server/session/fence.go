@@ -1,7 +1,6 @@
 package session
 
 import (
-	"slices"
 	"sync/atomic"
 )
 
@@ -30,7 +29,8 @@ func (f *fence) pass() {
 // await adds a wait to a fence. Whoever makes isOver true must afterwards pass the fence that it takes from the link.
 func (f *fence) await(link *fenceLink, isOver func() bool) {
 	f.left.Add(1)
-	if link.fence.Store(f); isOver() {
+	link.fence.Store(f)
+	if isOver() {
 		link.take().pass()
 	}
 }
@@ -58,23 +58,25 @@ func (s *Session) runAhead(cmd *Command, args [][]byte) {
 
 // addFence puts a fence behind the current command, whose Replacement has not ended yet.
 func (s *Session) addFence() {
-	release, wake := s.Node.Shards.DelayReplacement(s.replacement), s.wake
+	release, wake := s.Node.Shards.DelayReplacement(s.atomic.replacement), s.wake
 	f := &fence{opened: func() {
 		release()
 		wake()
 	}}
 	f.left.Store(1)
-	for _, a := range slices.Backward(s.pendingAdds) {
+	for i := s.Out.NumReserved() - 1; i >= 0; i-- {
+		a, ok := s.Out.Reserved(i).(*pendingAdd)
+		if !ok {
+			continue
+		}
 		if a.fenced { // and so are all before it
-			f.await(&s.fence.next, s.fence.isOpen)
+			f.await(&s.adds.fence.next, s.adds.fence.isOpen)
 			break
 		}
-		if a.errand == nil {
-			a.fenced, a.replaces = true, true
-			f.await(&a.fence, func() bool { return a.outcome.Load() != addWaits })
-		}
+		a.fenced, a.replaces = true, true
+		f.await(&a.fence, func() bool { return a.outcome.Load() != addWaits })
 	}
-	s.fence = f
+	s.adds.fence = f
 	f.pass()
 }
 
@@ -85,7 +87,7 @@ func (s *Session) outcomeOf(a *pendingAdd) int32 {
 		return outcome
 	}
 	if a.heldBy == nil { // later removals cannot have ended the wait
-		a.heldBy = s.fence
+		a.heldBy = s.adds.fence
 	}
 	if !a.heldBy.isOpen() {
 		return addWaits

@@ -49,6 +49,6 @@ func TestRemovedPushIsConfirmedWithItsReplacement(t *testing.T) {
 	t.Parallel()
 	c := newSessionWithLists(t)
 	c.pipeline(t, "RPUSH old y", "RPUSH new y", "LREM old 1 y")
-	require.Empty(t, c.Ready())
+	require.Empty(t, c.Out.Ready())
 	require.Equal(t, ":2 :2 :1", c.reply(t))
 }

@@ -70,8 +70,8 @@ func TestTransactionSeesItsRemovalsDespiteNewLinks(t *testing.T) {
 	}
 }
 
-// A list comes and goes while a survey is under way.
-func TestSurveyDoesNotShowAListThatWasEmptiedSince(t *testing.T) {
+// A list comes and goes while a queue query is under way.
+func TestQueryDoesNotShowAListThatWasEmptiedSince(t *testing.T) {
 	t.Parallel()
 	c := newSessionAtLeader(t)
 	writer := atLeader{c.another(), c.cluster, c.follower}
@@ -79,7 +79,7 @@ func TestSurveyDoesNotShowAListThatWasEmptiedSince(t *testing.T) {
 	c.cluster.Run(time.Second)
 	c.send("MULTI", "LLEN list", "DBSIZE", "EXEC")
 	c.relink()
-	c.Node.Recovery.RequestTakeover() // so the survey must ask twice
+	c.Node.Recovery.RequestTakeover() // so the queue query must ask twice
 	c.Settle()
 
 	writer.send("RPUSH list x")

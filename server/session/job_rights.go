@@ -7,9 +7,9 @@ import (
 	"time"
 
 	"github.com/disqo/disqo/server/acl"
-	"github.com/disqo/disqo/server/arg"
 	"github.com/disqo/disqo/server/broker"
-	"github.com/disqo/disqo/server/fault"
+	"github.com/disqo/disqo/server/internal/arg"
+	"github.com/disqo/disqo/server/internal/fault"
 	"github.com/disqo/disqo/server/node/lookup"
 	"github.com/disqo/disqo/server/node/shards"
 	"github.com/disqo/disqo/store/jobid"
@@ -20,22 +20,11 @@ import (
 // the jobs of other queues that this node holds. That is not enough: a job may arrive after that, and some commands reach
 // jobs at other nodes. So commands use the functions of this file. Users with all queues need no lookups.
 
-// HoldsOwnJob reports whether a command that works at this node only may use a job: the user may access all queues, or
-// this node knows that the job is in one of the user's.
-func (s *Session) HoldsOwnJob(id *jobid.ID) bool {
-	u := s.User()
-	if u.Every() {
-		return true
-	}
-	queue, ok := s.Node.Shards.QueueOf(id)
-	return ok && u.Queue(queue)
-}
-
-// keepOwnJobs leaves in an order the jobs that some node knows to be in the user's queues. If a node that may hold a job does
+// keepOwnJobs leaves in a request the jobs that some node knows to be in the user's queues. If a node that may hold a job does
 // not answer, its acknowledgement waits for that answer, like that of any job that this node does not know. unreached says that
 // another command has left such a job out.
-func (s *Session) keepOwnJobs(o *wire.Order) (unreached bool, err error) {
-	isOther := func(t wire.Target) bool { return !s.HoldsOwnJob(&t.ID) }
+func (s *Session) keepOwnJobs(o *wire.Request) (unreached bool, err error) {
+	isOther := func(t wire.Target) bool { return !s.Access.HoldsOwnJob(&t.ID) }
 	if o.TakeOver || !slices.ContainsFunc(o.Jobs, isOther) {
 		o.Jobs = slices.DeleteFunc(o.Jobs, isOther)
 		return false, nil
@@ -55,7 +44,7 @@ func (s *Session) keepOwnJobs(o *wire.Order) (unreached bool, err error) {
 			if err := s.deferJob(o.Command, t); err != nil {
 				return false, lookupFault(err)
 			}
-		case found[i].Open && o.Op != wire.OpWorking && s.Node.Peers.HasSilent():
+		case found[i].Open && s.mayMissJob(o.Op, found[i]):
 			unreached = true
 		case !found[i].Open && len(found[i].Queues) > 0:
 			own = append(own, t)
@@ -65,15 +54,24 @@ func (s *Session) keepOwnJobs(o *wire.Order) (unreached bool, err error) {
 	return unreached, nil
 }
 
+// mayMissJob reports whether an open lookup leaves a command in doubt. As in an owner call, nodes that are gone matter only to WORKING.
+func (s *Session) mayMissJob(op wire.Op, f lookup.Found) bool {
+	v := s.Node.Peers.View()
+	if op == wire.OpWorking {
+		return !f.Silent.In(v.Lost)
+	}
+	return !f.Silent.In(v.Gone)
+}
+
 // deferJob acknowledges a job when it turns out to be in one of the user's queues. If it is in another one, ACL LOG says so.
 func (s *Session) deferJob(c wire.Command, j wire.Target) error {
-	b, u := s.Broker, s.User()
+	b, u := s.Broker, s.Access.User()
 	c.Text = bytes.Clone(c.Text)
-	refusal := s.refusal(acl.ReasonQueue, u.Name, j.ID.String())
+	refusal := s.Access.Refusal(acl.ReasonQueue, u.Name, j.ID.String())
 	return s.Node.Lookups.WhenFound(&j.ID, func(queues []string) (err error) {
 		switch {
 		case u.Queues(queues):
-			tally, _ := b.Node.Errands.Run(&wire.Order{Command: c, TakeOver: true, Jobs: []wire.Target{j}}, nil, &shards.AOFPos{})
+			tally, _ := b.Node.OwnerCalls.Run(&wire.Request{Command: c, TakeOver: true, Jobs: []wire.Target{j}}, nil, &shards.AOFPos{})
 			err = tally.Err
 		case len(queues) > 0:
 			b.ACLLog.Add(refusal, time.Now(), b.Config.Get().ACLLogMaxLen)
@@ -83,47 +81,48 @@ func (s *Session) deferJob(c wire.Command, j wire.Target) error {
 }
 
 // checkJobs asks the cluster for the queues of jobs. It returns an error if one is in a queue that the user may not
-// access. See node.FindQueues for keep.
+// access. See lookup.Lookups.FindQueues for keep.
 func (s *Session) checkJobs(ids []jobid.ID, keep bool) ([]lookup.Found, error) {
 	found, err := s.findQueues(ids, keep)
 	if err != nil {
 		return nil, lookupFault(err)
 	}
 	for i, f := range found {
-		if u := s.User(); len(f.Queues) > 0 && !u.Queues(f.Queues) {
-			return nil, s.RefuseJob(&ids[i])
+		if u := s.Access.User(); len(f.Queues) > 0 && !u.Queues(f.Queues) {
+			return nil, s.Access.RefuseJob(&ids[i])
 		}
 	}
 	return found, nil
 }
 
-// queues.FindQueues is node.FindQueues, and also works in the hold of an EXEC.
+// findQueues returns the queues of jobs. Under a transaction lock it cannot wait for other nodes, and uses what findJobsOfExec has found.
 func (s *Session) findQueues(ids []jobid.ID, keep bool) ([]lookup.Found, error) {
 	found, err := s.Node.Lookups.FindQueues(ids, keep)
-	for i := 0; i < len(found) && s.holds(); i++ {
-		if earlier, ok := s.foundInExec[ids[i]]; ok && found[i].Open {
+	for i := 0; i < len(found) && s.inTxLock(); i++ {
+		if earlier, ok := s.atomic.found[ids[i]]; ok && found[i].Open {
 			found[i] = earlier
 		}
 	}
 	return found, err
 }
 
-// findJobsOfExec looks up the jobs that a transaction changes, because its hold cannot wait for other nodes.
+// findJobsOfExec looks up the jobs that a transaction changes, because its transaction lock cannot wait for other nodes.
 func (s *Session) findJobsOfExec(t *transaction) {
 	var ids []jobid.ID
 	for _, args := range t.commands() {
 		ids = append(ids, changedJobs(s.find(args[0]), args)...)
 	}
 	found, _ := s.Node.Lookups.FindQueues(ids, false) // the commands get the same error
-	s.foundInExec = make(map[jobid.ID]lookup.Found, len(found))
+	s.atomic.found = make(map[jobid.ID]lookup.Found, len(found))
 	for i := range found {
-		s.foundInExec[ids[i]] = found[i]
+		s.atomic.found[ids[i]] = found[i]
 	}
 }
 
-// checkJobsToQueue is checkJobs for a command in MULTI. So a job of another queue aborts the transaction, whichever node holds it.
+// checkJobsToQueue returns an error if a command in MULTI changes a job that the user may not access. So such a job aborts the
+// transaction, whichever node holds it.
 func (s *Session) checkJobsToQueue(cmd *Command, args [][]byte) (err error) {
-	if !s.User().Every() {
+	if !s.Access.User().Every() {
 		_, err = s.checkJobs(changedJobs(cmd, args), false)
 	}
 	return err
@@ -143,23 +142,20 @@ func changedJobs(cmd *Command, args [][]byte) (ids []jobid.ID) {
 	return ids
 }
 
-// RefuseJob logs that a job is in a queue that the user may not access, and returns the error.
-func (s *Session) RefuseJob(id *jobid.ID) error {
-	return fault.Reply(s.RefuseQueue(s.User(), queueOfJob, []byte(id.String())))
-}
-
 // mayWatch returns an error if the user may not wait for the end of one of these jobs. If that is not known yet, the
 // client may wait, and the broker checks its rights before it tells the end.
 func (s *Session) mayWatch(ids ...jobid.ID) (err error) {
-	if !s.User().Every() {
+	if !s.Access.User().Every() {
 		_, err = s.checkJobs(ids, true)
 	}
 	return err
 }
 
-// watch is node.Watch after mayWatch. It does not tell how a job of another queue has ended that has just arrived.
+// watch makes the node publish the end of a job, or returns how it has ended. ok is false if too many jobs are watched. It checks
+// the user's rights again, because a job of another queue may have arrived since mayWatch.
 func (s *Session) watch(id *jobid.ID) (outcome wire.Outcome, ok bool) {
-	if outcome, ok = s.Node.Shards.Watch(id); outcome != wire.Lives && !s.HoldsOwnJob(id) {
+	outcome, ok = s.Node.Shards.Watch(id)
+	if outcome != wire.Lives && !s.Access.HoldsOwnJob(id) {
 		outcome = wire.Gone
 	}
 	return outcome, ok
@@ -168,7 +164,7 @@ func (s *Session) watch(id *jobid.ID) (outcome wire.Outcome, ok bool) {
 // VisibleChannels reports for each channel whether the user may know who has subscribed to it. The broker's channels for
 // other queues and their jobs are hidden.
 func (s *Session) VisibleChannels(channels [][]byte) ([]bool, error) {
-	u, visible := s.User(), slices.Repeat([]bool{true}, len(channels))
+	u, visible := s.Access.User(), slices.Repeat([]bool{true}, len(channels))
 	if u.Every() {
 		return visible, nil
 	}

@@ -3,7 +3,7 @@ package session
 import (
 	"slices"
 
-	"github.com/disqo/disqo/server/fault"
+	"github.com/disqo/disqo/server/internal/fault"
 	"github.com/disqo/disqo/server/node/queueing"
 	"github.com/disqo/disqo/server/node/shards"
 	"github.com/disqo/disqo/server/resp"
@@ -76,7 +76,7 @@ func (p *Pop) writeMember(r *resp.Reply, j *store.Job) {
 // Pop replies with elements of a list, or waits for one.
 func (s *Session) Pop(p *Pop) {
 	if p.Blocks {
-		s.asks(p.Queues)
+		s.Consumer.Asks(p.Queues)
 	}
 	var refusal string
 	createsSeveral := len(p.Queues) > 1 && (p.Blocks || s.Node.Peers.Size() > 1)
@@ -88,9 +88,9 @@ func (s *Session) Pop(p *Pop) {
 		return
 	}
 	oneStep := p.Count <= shards.FetchBatch
-	replied := oneStep && s.popFirst(p, p.Queues[:1]) // mostly the first list decides, which needs no hold
-	if needsHold := !oneStep || len(p.Queues) > 1; !replied && needsHold {
-		replied = true // with an error, if the hold does not begin
+	replied := oneStep && s.popFirst(p, p.Queues[:1]) // mostly the first list decides, which needs no transaction lock
+	if needsTxLock := !oneStep || len(p.Queues) > 1; !replied && needsTxLock {
+		replied = true // with an error, if the transaction lock does not begin
 		s.Atomically(p.Queues, true, func() { replied = s.popFirst(p, p.Queues) })
 	}
 	switch {
@@ -105,7 +105,7 @@ func (s *Session) Pop(p *Pop) {
 // popFirst replies with elements of the first list that has some. It returns false if all are empty.
 func (s *Session) popFirst(p *Pop, lists [][]byte) (replied bool) {
 	for _, q := range lists {
-		from, first := len(s.Reply.B), len(s.sent)
+		from, first := len(s.Reply.B), s.Out.Unconfirmed()
 		got, err := s.take(q, p)
 		switch {
 		case got > 0:
@@ -129,22 +129,23 @@ func (s *Session) awaitElement(p *Pop) {
 	if !p.Blocks && !s.InExec && s.Node.Peers.Standalone() && slices.ContainsFunc(p.Queues, s.Node.Stats.QueuedElsewhere) {
 		waiting.Timeout = elsewhereTimeout
 	}
-	switch waiting.Queues = nil; { // they share the memory of the arguments
+	waiting.Queues = nil
+	switch { // they share the memory of the arguments
 	case s.InExec && p.Move != nil:
 		s.Reply.Null() // as in Redis; a BLMOVE that has waited replies with a null array
 	case s.InExec, waiting.Timeout == 0 && !p.Blocks:
 		p.none(&s.Reply)
 	case s.takesNoWaits(true):
-		s.SendAway()
+		s.Consumer.SendAway()
 		s.Reply.Error(string(fault.ErrLeaving))
 	default:
 		s.wait(p.Queues, waiting.Timeout, func(w *waiter) { w.pop = &waiting })
 	}
 }
 
-// taking returns how a command that waits takes its elements. Their reply should not exceed limit.
-func (p *Pop) taking(limit int) store.Taking {
-	return store.Taking{Side: p.Side, More: p.Count - 1, MoreBytes: limit, Move: p.Move}
+// fetchOptions returns how a command that waits takes its elements. Their reply should not exceed limit.
+func (p *Pop) fetchOptions(limit int) store.FetchOptions {
+	return store.FetchOptions{Side: p.Side, More: p.Count - 1, MoreBytes: limit, Move: p.Move}
 }
 
 // none replies that there is no element.
@@ -161,52 +162,45 @@ func (p *Pop) none(r *resp.Reply) {
 
 // take writes the elements that a pop gets from a list, without a head.
 func (s *Session) take(queue []byte, p *Pop) (got int, err error) {
-	limit, first := len(s.Reply.B)+s.ReplyLimit(), len(s.sent)
-	return s.Node.Queues.Fetch([][]byte{queue}, store.Taking{Side: p.Side}, p.Count, &s.Logged, func(j *store.Job) bool {
-		d := Delivery{id: j.ID, lease: j.NextQueue, turn: j.DeliverySeq, popped: true, start: s.sentBytes + uint64(len(s.Reply.B))}
+	limit, first := len(s.Reply.B)+s.Out.ReplyLimit(), s.Out.Unconfirmed()
+	return s.Node.Queues.Fetch([][]byte{queue}, store.FetchOptions{Side: p.Side}, p.Count, &s.Logged, func(j *store.Job) bool {
+		at := len(s.Reply.B)
 		if p.Side.OfSet() {
-			s.growReplies(len(j.Body) + memberHead)
+			s.Out.Grow(len(j.Body) + memberHead)
 			p.writeMember(&s.Reply, j)
 		} else {
-			s.AddBody(j.Body)
+			s.Out.AddBody(j.Body)
 		}
-		d.end = s.sentBytes + uint64(len(s.Reply.B))
-		s.sent = append(s.sent, d)
-		s.pops++
-		return len(s.sent)-first == p.Count || s.popTakesMore(limit, len(j.Body))
+		s.Out.Deliver(j, at, true)
+		return s.Out.Unconfirmed()-first == p.Count || s.Out.PopTakesMore(limit, len(j.Body))
 	})
 }
 
-// reply.InsertHead writes what comes before the elements that were written since the position from. s.sent has them since
-// first.
+// insertHead puts the head of a reply before its elements. They begin at the position from, and at the delivery first.
 func (s *Session) insertHead(p *Pop, queue string, from, first int) {
 	if p.Shape == Element {
 		return
 	}
-	head := &s.head
-	head.B, head.Proto = head.B[:0], s.Reply.Proto
-	p.head(head, s.ShownName(queue), len(s.sent)-first)
-	s.Reply.B = slices.Insert(s.Reply.B, from, head.B...)
-	for i := range s.sent[first:] {
-		s.sent[first+i].start += uint64(len(head.B))
-		s.sent[first+i].end += uint64(len(head.B))
-	}
+	head := s.Out.Head()
+	p.head(head, s.Access.ShownName(queue), s.Out.Unconfirmed()-first)
+	s.Out.Insert(from, head.B)
 }
 
 // Move moves an element from one list to another and replies with it. If the first one is empty, blocks says whether it
 // waits for an element, at most so many milliseconds; 0: as long as it takes.
 func (s *Session) Move(m *store.Move, blocks bool, timeout int64) {
 	if blocks {
-		s.asks([][]byte{m.From})
+		s.Consumer.Asks([][]byte{m.From})
 	}
 	from := len(s.Reply.B)
-	if m.Nonce = s.history.nonce; s.history.retried && s.replyIfMoved(m) {
+	m.Nonce = s.attempt.history.nonce
+	if s.attempt.history.retried && s.replyIfMoved(m) {
 		return
 	}
-	moved, err := s.Node.Queues.Move(m, func(j *store.Job) { s.AddBody(j.Body) }, &s.Logged)
+	moved, err := s.Node.Queues.Move(m, func(j *store.Job) { s.Out.AddBody(j.Body) }, &s.Logged)
 	switch {
 	case err != nil:
-		s.Reply.B = s.Reply.B[:from]
+		s.Out.Truncate(from)
 		s.RefuseList(err)
 	case !moved:
 		later := *m
@@ -222,40 +216,15 @@ const movedDepth = 1 << 16
 func (s *Session) replyIfMoved(m *store.Move) (found bool) {
 	s.Atomically([][]byte{m.To}, false, func() {
 		s.Node.Queues.List(m.To, m.ToSide, 0, movedDepth, func(j *store.Job) bool {
-			if found = j.ID.Nonce() == m.Nonce; found {
-				s.AddBody(j.Body)
+			found = j.ID.Nonce() == m.Nonce
+			if found {
+				s.Out.AddBody(j.Body)
 			}
 			return !found
 		})
 	})
 	return found
 }
-
-// endPops acknowledges those of the arrived jobs that were popped. It returns false if the AOF has no space for that now.
-func (s *Session) endPops(arrived []Delivery) bool {
-	if s.pops == 0 {
-		return true
-	}
-	for part := range slices.Chunk(arrived, keepIDs) {
-		s.ids = s.ids[:0]
-		for i := range part {
-			if part[i].popped {
-				s.ids = append(s.ids, queueing.Delivered{ID: part[i].id})
-			}
-		}
-		if _, err := s.Node.Queues.AckAll(s.ids, &shards.AOFPos{}); err != nil {
-			return false
-		}
-		s.pops -= len(s.ids)
-		for i := range part {
-			part[i].popped = false
-		}
-	}
-	return true
-}
-
-// Pops returns how many popped jobs are not acknowledged yet.
-func (s *Session) Pops() int { return s.pops }
 
 // Push adds elements to a list and replies with its length. If other nodes must have copies, the reply is sent only
 // when they do, or when none can take them.
@@ -270,20 +239,11 @@ func (s *Session) Push(p *queueing.Push) {
 	})
 }
 
-// CheckMemoryFor returns an error if the node has no memory for elements. EXEC has decided that for all its commands.
-func (s *Session) CheckMemoryFor(p *queueing.Push) error {
-	var g queueing.Growth
-	if s.Node.Queues.AddGrowth(&g, p.Queue, p.Bodies); !s.InExec && !s.Node.Queues.HasMemory(g) {
-		return fault.ErrOOM
-	}
-	return nil
-}
-
-// AddElements is Push for any way to add elements. add adds them, replies unless there is an error, and returns for how
-// many of them the reply must wait.
+// AddElements runs a command that adds elements, and holds its reply back until they have their copies. add adds them, replies
+// unless there is an error, and returns for how many of them the reply must wait.
 func (s *Session) AddElements(p *queueing.Push, add func() (waiting int, err error)) {
 	a, at := s.takePendingAdd(len(p.Bodies), true), len(s.Reply.B)
-	p.Adder = a
+	p.Adder, p.Replaces = a, p.Replaces || s.atomic.additions.admitted
 	waiting, err := add()
 	if err != nil {
 		s.RefuseList(err)
@@ -295,8 +255,9 @@ func (s *Session) AddElements(p *queueing.Push, add func() (waiting int, err err
 	if a.left.Add(int32(waiting-len(p.Bodies))) == 0 {
 		a.outcome.CompareAndSwap(addWaits, addDone)
 	}
+	size := 0
 	for _, body := range p.Bodies {
-		a.bytes += len(body)
+		size += len(body)
 	}
-	s.awaitCopies(a, at, 0)
+	s.awaitCopies(a, at, size, 0)
 }

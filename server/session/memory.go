@@ -1,13 +1,12 @@
 package session
 
 import (
-	"fmt"
 	"math"
+	"math/bits"
 	"unsafe"
 
 	"github.com/disqo/disqo/server/broker"
-	"github.com/disqo/disqo/server/fault"
-	"github.com/disqo/disqo/server/pubsub"
+	"github.com/disqo/disqo/server/broker/pubsub"
 )
 
 // What a session holds is counted in the account of its client; see broker.ClientMemory. Memory that a command can do
@@ -23,36 +22,23 @@ const ticketBytes = 96
 // CountMemory brings the account of the client up to date. It writes nothing if no part has changed.
 func (s *Session) CountMemory() {
 	a := s.Client.Memory
-	a.Set(broker.PartReplies, cap(s.Reply.B))
+	s.Out.CountMemory()
 	s.countForwarding()
-	a.Set(broker.PartSubscriptions, s.subscriptionBytes())
-	a.Set(broker.PartDeliveries, cap(s.sent)*int(unsafe.Sizeof(Delivery{}))+cap(s.held)*int(unsafe.Sizeof(heldJob{}))+
-		cap(s.pendingAdds)*int(unsafe.Sizeof(pendingAdd{}))+s.workerBytes())
+	a.Set(broker.PartSubscriptions, s.Subscriber.Memory())
+	a.Set(broker.PartDeliveries, s.Out.Memory(int(unsafe.Sizeof(pendingAdd{})))+s.Consumer.Memory())
 	a.Set(broker.PartName, len(s.Client.CurrentName()))
 }
 
 // queuedBytes returns the size of the commands that wait for EXEC or are parked, and of the watched lists.
 func (s *Session) queuedBytes() (bytes int) {
-	if bytes = s.watchedBytes; s.tx != nil {
+	bytes = s.watches.bytes
+	if s.tx != nil {
 		bytes += cap(s.tx.buf)
 	}
 	for _, arg := range s.parked {
 		bytes += cap(arg) + int(unsafe.Sizeof(arg))
 	}
 	return bytes
-}
-
-func (s *Session) subscriptionBytes() int {
-	if sub := s.Client.Subscriber.Load(); sub != nil {
-		return sub.Memory()
-	}
-	return 0
-}
-
-// errClientMemory returns the refusal of a command that needs more memory than clients have left.
-func (s *Session) errClientMemory(what, advice string) error {
-	return fault.Limit(fmt.Sprintf("OOM the clients of this node hold too much memory for %s (maxmemory-clients is %d); %s",
-		what, s.ClientMemory.Limit(), advice))
 }
 
 // growTransaction makes the buffer of the open transaction hold size bytes. After an error, the caller must abort it.
@@ -62,9 +48,9 @@ func (s *Session) growTransaction(size int) error {
 		return nil
 	}
 	// The buffer doubles, because append would leave five times its size as garbage.
-	size = max(size, min(powerOfTwoAbove(cap(t.buf)), int(s.Config.Get().MultiMaxBytes)))
-	if !s.Client.Memory.Admit(broker.PartMulti, size, math.MaxInt) {
-		return s.errClientMemory("this MULTI", "nothing of it will be executed")
+	size = max(size, min(1<<bits.Len(uint(cap(t.buf))), int(s.Config.Get().MultiMaxBytes)))
+	if !s.FitsTransaction(size) || !s.Client.Memory.Admit(broker.PartMulti, size, math.MaxInt) {
+		return s.Out.MemoryError("this MULTI", "nothing of it will be executed")
 	}
 	t.buf = append(make([]byte, 0, size), t.buf...)
 	return nil
@@ -72,8 +58,8 @@ func (s *Session) growTransaction(size int) error {
 
 // admitSubscriptions returns an error if the client may not subscribe to these channels or patterns now.
 func (s *Session) admitSubscriptions(names [][]byte) error {
-	if !s.Client.Memory.Admit(broker.PartSubscriptions, s.subscriptionBytes()+pubsub.MemoryOf(names), modestLists) {
-		return s.errClientMemory("these subscriptions", "use patterns, or try again later")
+	if !s.Client.Memory.Admit(broker.PartSubscriptions, s.Subscriber.Memory()+pubsub.MemoryOf(names), modestLists) {
+		return s.Out.MemoryError("these subscriptions", "use patterns, or try again later")
 	}
 	return nil
 }
@@ -81,7 +67,7 @@ func (s *Session) admitSubscriptions(names [][]byte) error {
 // admitWait returns an error if the client may not wait for these queues now. Otherwise releaseWait must follow.
 func (s *Session) admitWait(queues [][]byte) error {
 	if !s.Client.Memory.Admit(broker.PartWaits, len(queues)*ticketBytes, modestLists) {
-		return s.errClientMemory("this wait", "wait for fewer queues, or try again later")
+		return s.Out.MemoryError("this wait", "wait for fewer queues, or try again later")
 	}
 	return nil
 }
@@ -94,7 +80,7 @@ var amplifiers = map[string]bool{
 	"getjob": true, "qpeek": true, "show": true, "jscan": true, "exec": true, "publish": true, "lrange": true, "lindex": true,
 	"lpop": true, "rpop": true, "blpop": true, "brpop": true, "lmpop": true, "blmpop": true,
 	"lmove": true, "blmove": true, "rpoplpush": true, "brpoplpush": true,
-	"zrange": true, "zrevrange": true, "zrangebyscore": true, "zrevrangebyscore": true, "zscan": true,
+	"zrange": true, "zrevrange": true, "zrangebyscore": true, "zrevrangebyscore": true, "zscan": true, "export": true,
 	"zpopmin": true, "zpopmax": true, "zmpop": true, "bzpopmin": true, "bzpopmax": true, "bzmpop": true,
 }
 
@@ -102,5 +88,5 @@ var amplifiers = map[string]bool{
 // never do.
 func (s *Session) Amplifies(args [][]byte) bool {
 	cmd := s.find(args[0])
-	return cmd != nil && amplifiers[cmd.ActsAs] && (s.tx == nil || cmd.Name == "exec") && s.Authenticated(s.Config.Get())
+	return cmd != nil && amplifiers[cmd.ActsAs] && (s.tx == nil || cmd.Name == "exec") && s.Access.Authenticated(s.Config.Get())
 }

@@ -3,9 +3,9 @@ package session
 import (
 	"slices"
 
-	"github.com/disqo/disqo/server/arg"
-	"github.com/disqo/disqo/server/catalog"
-	"github.com/disqo/disqo/server/route"
+	"github.com/disqo/disqo/server/command/catalog"
+	"github.com/disqo/disqo/server/internal/arg"
+	"github.com/disqo/disqo/server/session/route"
 	"github.com/disqo/disqo/store/jobid"
 )
 
@@ -41,7 +41,7 @@ func (s *Session) reachOf(cmd *Command, args [][]byte, t *transaction) (r reach)
 	for cmd, args := range s.commandsOf(t) {
 		s.extend(&r, cmd, args)
 	}
-	for _, w := range slices.Concat(t.watched, s.watched) {
+	for _, w := range slices.Concat(t.watched, s.watches.lists) {
 		r.queues = append(r.queues, jobid.Hash16(w.list))
 	}
 	return r
@@ -93,18 +93,18 @@ func (s *Session) mayOvertake(cmd *Command, args [][]byte, t *transaction) bool 
 	switch {
 	case cmd.Flags&catalog.Overtakes == 0:
 		return s.isIndependent(cmd, args, t)
-	case s.errandJobs == nil:
+	case s.owners.jobs == nil:
 		return true
 	}
 	return cmd.AtOwner && !s.awaitsOwnerOf(args[1:])
 }
 
-// isIndependent is mayOvertake for a command without catalog.Overtakes.
+// isIndependent reports whether a command has the same result however the earlier waits end. If that is unknown, it returns false.
 func (s *Session) isIndependent(cmd *Command, args [][]byte, t *transaction) bool {
 	if !s.mayHoldReply() {
 		return false
 	}
-	if s.errandJobs != nil {
+	if s.owners.jobs != nil {
 		return isStateless(cmd)
 	}
 	r, leads := s.reachOf(cmd, args, t), s.Node.Leader.Leads()
@@ -114,26 +114,26 @@ func (s *Session) isIndependent(cmd *Command, args [][]byte, t *transaction) boo
 	if seesJobs := r.afterJobs || len(r.queues) > 0; r.afterAll || !seesJobs {
 		return !r.afterAll
 	}
-	return !slices.ContainsFunc(s.pendingAdds, func(a *pendingAdd) bool {
-		if a.push {
-			return !leads // the new leader may not have the element yet
+	for i := range s.Out.NumReserved() {
+		switch a, isAdd := s.Out.Reserved(i).(*pendingAdd); {
+		case !isAdd: // it may change any queue
+			return false
+		case a.push && !leads: // the new leader may not have the element yet
+			return false
+		case !a.push && r.dependsOn(a.id.Hash()):
+			return false
 		}
-		return r.dependsOn(a.id.Hash())
-	})
+	}
+	return true
 }
 
 // mayHoldReply reports whether the reply to the current command can wait behind others. An invalidation for CLIENT TRACKING would
 // pass it, and a pop without a reply would remove its element at once.
 func (s *Session) mayHoldReply() bool {
-	return s.tracking == nil && s.replyMode == repliesOn && len(s.Reply.B) < heldRepliesMax
+	return !s.Subscriber.Tracks() && s.Out.RepliesOn() && len(s.Reply.B) < heldRepliesMax
 }
 
 // awaitsReplies reports whether a request must wait for the copies of earlier commands.
 func (s *Session) awaitsReplies(r *request) bool {
 	return s.WaitsForCopies() && !s.mayOvertake(r.cmd, s.fullWordsOf(r), r.tx)
-}
-
-// fullWordsOf is wordsOf with the full names of queues.
-func (s *Session) fullWordsOf(r *request) [][]byte {
-	return fullNamesIn(s.database, r.cmd, s.wordsOf(r), s.Config.Get())
 }

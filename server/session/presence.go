@@ -6,9 +6,10 @@ import "github.com/disqo/disqo/store/planted"
 // that has waited only if its node answers. The consumers of a silent node leave their lines, and get their places back when it
 // answers again.
 
-// settleGuestWaiter is settleWaiter at the leader, for a client of another node.
-func (s *Session) settleGuestWaiter() bool {
-	w, stream := s.waiter, s.guest.stream
+// settleForwardedWaiter checks the wait of another node's client, and reports whether it has ended. A job enters the replies only
+// when that node has shown that it still answers.
+func (s *Session) settleForwardedWaiter() bool {
+	w, stream := s.waiter(), s.forwarded.stream
 	switch silent, done := stream.Silent(), w.done.Load(); {
 	case planted.Is(planted.SilentConsumer):
 		return s.endWaitIfOver(done)
@@ -32,8 +33,8 @@ func (s *Session) settleGuestWaiter() bool {
 
 // awaitsClientsNode reports whether a request is the wait of a consumer whose node is silent, or has ended the stream.
 func (s *Session) awaitsClientsNode(r *request) bool {
-	if s.guest == nil || !r.noted {
+	if s.forwarded == nil || !r.noted {
 		return false
 	}
-	return s.guest.stream.Silent() || s.guest.stream.Ended()
+	return s.forwarded.stream.Silent() || s.forwarded.stream.Ended()
 }

@@ -1,11 +1,11 @@
 package session
 
 import (
-	"github.com/disqo/disqo/server/catalog"
-	"github.com/disqo/disqo/server/fault"
-	"github.com/disqo/disqo/server/forward/message"
+	"github.com/disqo/disqo/replication/forward/message"
+	"github.com/disqo/disqo/server/command/catalog"
+	"github.com/disqo/disqo/server/internal/fault"
 	"github.com/disqo/disqo/server/node/queueing"
-	"github.com/disqo/disqo/server/route"
+	"github.com/disqo/disqo/server/session/route"
 	"github.com/disqo/disqo/store/planted"
 )
 
@@ -26,10 +26,10 @@ func (s *Session) avoidsLeader(r *request) bool {
 	return r.route == route.PrefersLeader || s.Node.Clock.Now() < r.began+holdBackMax
 }
 
-// streamLost is called when a stream has ended without a word. The requests that may have run are repeated if that does no
-// harm. But one that is repeated must not come after a later one that has run.
+// streamLost handles a stream that has broken. Requests that may have run are repeated if that is harmless. If one cannot be
+// repeated, it fails, and so do all before it, because they would otherwise run after it.
 func (s *Session) streamLost() {
-	q, sent, failed := &s.requests, s.link.stream.Sent(), 0
+	q, sent, failed := &s.leader.requests, s.leader.link.stream.Sent(), 0
 	for i, r := range q.line[:q.sent] {
 		if r.end > sent {
 			break
@@ -37,7 +37,8 @@ func (s *Session) streamLost() {
 		if !s.mayRepeat(r) {
 			failed = i + 1
 		}
-		if r.retried = true; r.marked {
+		r.retried = true
+		if r.marked {
 			r.pushMark.TriedAt = r.sentAt
 		}
 	}
@@ -69,7 +70,7 @@ func (s *Session) markPushes(r *request) bool {
 	if !s.onlyPushes(r) {
 		return true
 	}
-	mark, known := s.Node.Queues.NewPushMark(s.link.stream.Peer())
+	mark, known := s.Node.Queues.NewPushMark(s.leader.link.stream.Peer())
 	if r.mayHavePushed() {
 		return known
 	}
@@ -79,10 +80,10 @@ func (s *Session) markPushes(r *request) bool {
 
 // PushMark returns the mark for the pushes of the current command, or nil.
 func (s *Session) PushMark() *queueing.PushMark {
-	if !s.history.marked {
+	if !s.attempt.history.marked {
 		return nil
 	}
-	return &s.history.pushMark
+	return &s.attempt.history.pushMark
 }
 
 // onlyPushes reports whether a request pushes, changes nothing else, and depends on no WATCH.
@@ -103,9 +104,10 @@ func (s *Session) onlyPushes(r *request) (pushes bool) {
 // mayHavePushed reports whether an earlier attempt may have added elements.
 func (h *history) mayHavePushed() bool { return h.pushMark.TriedAt != 0 }
 
-// unlessPushed returns the text of a refusal, unless the client would wrongly conclude that the command has changed nothing.
+// unlessPushed returns the text of a refusal. If an earlier attempt may have added elements, it returns fault.Unanswered instead,
+// because a refusal promises that nothing has changed.
 func (s *Session) unlessPushed(refusal string) string {
-	if s.history.mayHavePushed() {
+	if s.attempt.history.mayHavePushed() {
 		return fault.Unanswered
 	}
 	return refusal

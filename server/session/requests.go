@@ -4,13 +4,13 @@ import (
 	"cmp"
 	"slices"
 
-	"github.com/disqo/disqo/server/catalog"
-	"github.com/disqo/disqo/server/fault"
+	"github.com/disqo/disqo/server/command/catalog"
+	"github.com/disqo/disqo/server/internal/fault"
 	"github.com/disqo/disqo/server/node/leader"
-	"github.com/disqo/disqo/server/node/queueing"
-	"github.com/disqo/disqo/server/node/survey"
+	"github.com/disqo/disqo/server/node/queuequery"
 	"github.com/disqo/disqo/server/resp"
-	"github.com/disqo/disqo/server/route"
+	"github.com/disqo/disqo/server/session/access"
+	"github.com/disqo/disqo/server/session/route"
 )
 
 // A command for the leader that cannot run at once becomes a request. The requests of a session stand in a line. Each is
@@ -31,31 +31,24 @@ type request struct {
 	reach    *reach // nil until it is needed
 
 	// While it is forwarded.
-	sentAt int64   // in milliseconds
-	end    uint64  // where it ends in the stream
-	split  bool    // it is a GETJOB of which the leader gets only a part; see turns.go
-	places []place // of the commands of EXEC; nil: all run at the leader
-	blocks bool    // later commands may depend on those that run here
+	sentAt     int64   // in milliseconds
+	end        uint64  // where it ends in the stream
+	split      bool    // it is a GETJOB of which the leader gets only a part; see turns.go
+	places     []place // of the commands of EXEC; nil: all run at the leader
+	readsRange bool    // it has a command for which readsRange is true
+	blocks     bool    // later commands may depend on those that run here
 
 	// While it waits here, or runs.
-	heldBack bool // it was not forwarded because the leader is silent
-	round    *leader.Round
-	survey   *survey.Survey
-	ahead    bool // its survey began before its turn, and that of the next request may
-	census   *census
-	step     gatherStep // that follows the round
-	giveUpAt int64      // on the round
-	runs     bool       // it waits for an element
-	noted    bool       // it is in the statistics
-}
-
-// history is what a command must know about earlier attempts to run it.
-type history struct {
-	began    int64  // when the client sent it, in milliseconds; 0: now
-	nonce    uint64 // of a move: marks the element, so that a second attempt finds it
-	retried  bool   // an earlier attempt may have run
-	marked   bool   // its pushes have pushMark; see repeats.go
-	pushMark queueing.PushMark
+	heldBack   bool // it was not forwarded because the leader is silent
+	round      *leader.Round
+	query      *queuequery.Query
+	ahead      bool // its queue query began before its turn, and that of the next request may
+	keyListing *keyListing
+	step       gatherStep // that follows the round
+	giveUpAt   int64      // on the round
+	wantsLoan  int        // it waits until it can borrow so many bytes; see ranges.go
+	runs       bool       // it waits for an element
+	noted      bool       // it is in the statistics
 }
 
 // requests is the line of a session.
@@ -71,8 +64,6 @@ type requests struct {
 	lateMove  lateMove
 
 	deferredAdds []uint16 // the hash of the queue of each deferred ADDJOB, in order
-
-	survey *survey.Survey // of the request that runs; may be nil
 }
 
 const (
@@ -94,30 +85,28 @@ const (
 	errGathering fault.Reply = "TRYAGAIN the leader is still collecting the jobs of this list from other nodes, so the command was not executed"
 )
 
-// Owes reports whether replies are still to come for commands that were executed.
-func (s *Session) Owes() bool { return s.WaitsForCopies() || len(s.requests.line) > 0 }
-
 // requestsBlock reports whether a request must finish before the next command can be executed.
 func (s *Session) requestsBlock() bool {
-	q := &s.requests
+	q := &s.leader.requests
 	if len(q.line) == 0 {
 		return false
 	}
 	last := q.line[len(q.line)-1]
 	changesSession := last.cmd.IsWatch || last.cmd.Barrier || last.blocks
 	waitsHere := q.sent < len(q.line) && !last.ahead
-	return s.parked != nil || waitsHere || changesSession || s.link.blocked || len(q.line) >= requestsMax || q.bytes >= requestBytesMax
+	linkIsBusy := s.leader.link.blocked || s.leader.link.relay != nil
+	return s.parked != nil || waitsHere || changesSession || linkIsBusy || len(q.line) >= requestsMax || q.bytes >= requestBytesMax
 }
 
 // dispatch runs a command in a cluster with a leader, or makes a request of it. full are args with the full names of queues.
 // It returns false if the command must be parked.
 func (s *Session) dispatch(cmd *Command, args, full [][]byte) bool {
-	r, waits := s.routeOf(cmd, full), len(s.requests.line) > 0
-	if s.guest != nil {
+	r, waits := s.routeOf(cmd, full), len(s.leader.requests.line) > 0
+	if s.forwarded != nil {
 		r = max(r, route.PrefersLeader)
 	}
 	switch {
-	case len(s.requests.deferredAdds) > 0 && s.awaitsDeferred(cmd, full):
+	case len(s.leader.requests.deferredAdds) > 0 && s.awaitsDeferred(cmd, full):
 		return false
 	case r == route.Local && waits && cmd.Name != "multi":
 		return s.deferCommand(cmd, args, full)
@@ -125,9 +114,9 @@ func (s *Session) dispatch(cmd *Command, args, full [][]byte) bool {
 		s.pushRequest(route.AwaitsRules, cmd, args)
 	case r == route.Local:
 		s.runHere(cmd, args, full)
-	case waits || s.mayResumeMove(cmd) || !s.runIfGathered(r, cmd, args, full):
+	case waits || s.leader.requests.mayResumeMove(cmd) || !s.runIfGathered(r, cmd, args, full):
 		s.pushRequest(r, cmd, args)
-		s.surveyAhead()
+		s.queryAhead()
 	}
 	return true
 }
@@ -139,7 +128,7 @@ func (s *Session) runIfGathered(r route.Route, cmd *Command, args, full [][]byte
 	}
 	defer s.Broker.Node.Leader.Leave()
 	if r == route.NeedsLeader {
-		if w := s.needsOf(r, cmd, full, s.tx); w.Census || len(w.Queues)+len(w.Reads) > 0 {
+		if w := s.needsOf(r, cmd, full, s.tx); w.ListKeys || len(w.Queues)+len(w.Reads) > 0 {
 			return false
 		}
 	}
@@ -149,38 +138,40 @@ func (s *Session) runIfGathered(r route.Route, cmd *Command, args, full [][]byte
 
 // runHere runs a command that may use lists. If it waits for an element, it can begin again at another leader.
 func (s *Session) runHere(cmd *Command, args, full [][]byte) {
-	epoch, followsLeader := uint64(0), cmd.Lists != route.NoLists || cmd.IsExec || s.guest != nil
+	epoch, followsLeader := uint64(0), cmd.Lists != route.NoLists || cmd.IsExec || s.forwarded != nil
 	if followsLeader {
 		epoch = s.Node.Leader.Epoch()
 		s.Node.Queues.ExpireLists()
 	}
+	t := s.tx
 	if cmd.Flags&catalog.Overtakes == 0 && s.WaitsForCopies() {
 		s.runAhead(cmd, full)
 	} else {
 		s.run(cmd, full)
 	}
-	if s.waiter != nil {
-		w := s.waiter
+	if s.Out.Wanted() > 0 {
+		s.waitForLoan(cmd, args, t)
+	}
+	if w := s.waiter(); w != nil {
 		w.cmd, w.epoch, w.followsLeader, w.words = cmd, epoch, followsLeader, resp.AppendArgs(w.words[:0], cmd.Name, args[1:])
 	}
 }
 
 // pushRequest puts a command at the end of the line.
 func (s *Session) pushRequest(where route.Route, cmd *Command, args [][]byte) {
-	r := s.newRequest(where, cmd)
-	r.words, r.history, r.silent = resp.AppendArgs(r.words, cmd.Name, args[1:]), s.history, s.replyMode >= skipping
+	r := s.leader.requests.newRequest(where, cmd)
+	r.words, r.history, r.silent = resp.AppendArgs(r.words, cmd.Name, args[1:]), s.attempt.history, s.Out.Silent()
 	r.began = cmp.Or(r.began, s.Node.Clock.Now())
 	r.timeout = s.timeoutOf(cmd, args)
-	s.resumeMove(r)
+	s.leader.requests.resumeMove(r)
 	if cmd.IsExec {
 		r.tx = s.takeTransaction()
 	}
-	s.requests.line = append(s.requests.line, r)
-	s.requests.bytes += r.size()
+	s.leader.requests.line = append(s.leader.requests.line, r)
+	s.leader.requests.bytes += r.size()
 }
 
-func (s *Session) newRequest(where route.Route, cmd *Command) (r *request) {
-	q := &s.requests
+func (q *requests) newRequest(where route.Route, cmd *Command) (r *request) {
 	if k := len(q.spare) - 1; k >= 0 {
 		r, q.spare = q.spare[k], q.spare[:k]
 	} else {
@@ -197,45 +188,49 @@ func (r *request) size() int {
 	return len(r.words)
 }
 
-// restartWait makes a request of a command that waits for an element, because it belongs at another node now. It has the claim.
+// restartWait turns a command that waits for an element into a request, because another node serves its queues now. The caller
+// must have claimed the waiter.
 func (s *Session) restartWait(w *waiter) {
-	if s.endWait(); len(s.requests.line) > 0 {
-		s.requests.line[0].runs = false
+	s.endWait()
+	if len(s.leader.requests.line) > 0 {
+		s.leader.requests.line[0].runs = false
 		return
 	}
-	r := s.newRequest(route.PrefersLeader, w.cmd)
+	r := s.leader.requests.newRequest(route.PrefersLeader, w.cmd)
 	if w.followsLeader {
 		r.route = route.NeedsLeader
 	}
-	if r.history = s.history; w.until != 0 && s.guest == nil {
+	r.history = s.attempt.history
+	if w.until != 0 && s.forwarded == nil {
 		r.timeout = w.until - w.began
 	}
 	r.words, r.began, r.silent, r.noted = append(r.words, w.words...), w.began, w.silent, true
-	s.requests.line = append(s.requests.line, r)
-	s.requests.bytes += r.size()
+	s.leader.requests.line = append(s.leader.requests.line, r)
+	s.leader.requests.bytes += r.size()
 }
 
 // deferReplies is called after a command whose reply begins at from. If requests are before it, the reply waits for theirs.
 func (s *Session) deferReplies(from int) {
-	if line := s.requests.line; len(line) > 0 && from < len(s.Reply.B) {
+	if line := s.leader.requests.line; len(line) > 0 && from < len(s.Reply.B) {
 		last := line[len(line)-1]
 		last.after = append(last.after, s.Reply.B[from:]...)
-		s.requests.bytes += len(s.Reply.B) - from
-		s.Reply.B = s.Reply.B[:from]
+		s.leader.requests.bytes += len(s.Reply.B) - from
+		s.Out.Truncate(from)
 	}
 }
 
 // endRequest removes the first request, whose reply is written.
 func (s *Session) endRequest() {
-	q := &s.requests
+	q := &s.leader.requests
 	r := q.line[0]
 	after := r.after
 	if r.deferred != nil {
 		after = s.runDeferred(r)
 	}
-	s.Reply.B = append(s.Reply.B, after...)
+	s.Out.Append(after)
 	q.bytes -= r.size() + len(r.after)
-	if q.line[0], q.sent, q.until = nil, max(0, q.sent-1), 0; len(q.line) == 1 {
+	q.line[0], q.sent, q.until = nil, max(0, q.sent-1), 0
+	if len(q.line) == 1 {
 		q.line = q.line[:0]
 	} else {
 		q.line = q.line[1:]
@@ -248,7 +243,10 @@ func (s *Session) endRequest() {
 
 // failRequest answers the first request with an error.
 func (s *Session) failRequest(text string) {
-	r := s.requests.line[0]
+	r := s.leader.requests.line[0]
+	if r.retried {
+		s.auditForwarded(r, nil)
+	}
 	if r.mayHavePushed() {
 		text = fault.Refusal(r.cmd.Name, fault.Unanswered)
 	}
@@ -260,26 +258,28 @@ func (s *Session) failRequest(text string) {
 
 // advance forwards or runs the requests that wait, as far as that is possible now.
 func (s *Session) advance() {
-	q := &s.requests
-	for q.sent < len(q.line) && s.waiter == nil {
+	q := &s.leader.requests
+	for q.sent < len(q.line) && s.waiter() == nil {
 		switch r := q.line[q.sent]; {
 		case r.runs:
 			s.endRequest()
+		case r.wantsLoan > 0 && s.awaitsLoan(r):
+			return
 		case r.route == route.AwaitsRules:
 			if !s.decideRoute(r) {
 				return
 			}
-		case r.route == route.AsksNodes && q.sent == 0 && s.Node.Surveys.AsFollower():
-			if !s.runWhenSurveyed(r) {
+		case r.route == route.AsksNodes && q.sent == 0 && s.Node.Queries.AsFollower():
+			if !s.runAfterQuery(r) {
 				return
 			}
 		case r.route == route.AsksNodes:
-			s.leaveToLeader(r)
+			s.leader.requests.leaveToLeader(r)
 		case s.awaitsReplies(r):
 			q.until = 0
 			return
 		case s.forward(r):
-			q.sent, q.until, r.round, r.survey, r.ahead = q.sent+1, 0, nil, nil, false
+			q.sent, q.until, r.round, r.query, r.ahead = q.sent+1, 0, nil, nil, false
 		case q.sent > 0, !s.tryRequest(r):
 			return
 		}
@@ -295,15 +295,16 @@ func (s *Session) tryRequest(r *request) bool {
 		defer s.Broker.Node.Leader.Leave()
 		return s.runWhenGathered(r)
 	}
-	if r.round, r.survey = nil, nil; s.guest != nil {
+	r.round, r.query = nil, nil
+	if s.forwarded != nil {
 		return false
 	}
 	now, sick := s.Node.Clock.Now(), s.Sickness()
-	s.requests.until = cmp.Or(s.Node.Leader.VacantSince(), now) + jobsGrace
+	s.leader.requests.until = cmp.Or(s.Node.Leader.VacantSince(), now) + jobsGrace
 	if r.route == route.NeedsLeader {
-		s.requests.until += s.leaderWait() - jobsGrace
+		s.leader.requests.until += s.leaderWait() - jobsGrace
 	}
-	switch over := now >= s.requests.until || s.stopped; {
+	switch over := now >= s.leader.requests.until || s.stopped; {
 	case sick != nil:
 		s.failRequest(s.sickError(sick))
 	case s.Node.Peers.Standalone(), r.route == route.PrefersLeader && s.givesUpOnLeader(over):
@@ -311,7 +312,7 @@ func (s *Session) tryRequest(r *request) bool {
 	case over:
 		s.failRequest(string(errNoLeader))
 	case r.heldBack:
-		s.requests.until = now + holdBackStep
+		s.leader.requests.until = now + holdBackStep
 		return false
 	default:
 		return false
@@ -322,18 +323,20 @@ func (s *Session) tryRequest(r *request) bool {
 // leaderWait returns for how many milliseconds a list command waits.
 func (s *Session) leaderWait() int64 { return int64(s.Config.Get().ClusterNodeTimeout) + leaderGrace }
 
-// runWhenGathered is tryRequest at the leader.
+// runWhenGathered runs the first request at the leader once the followers have handed over its queues, or fails it if that takes
+// too long. It returns false if the request must wait.
 func (s *Session) runWhenGathered(r *request) bool {
 	if r.route == route.PrefersLeader {
 		s.runRequest(r)
 		return true
 	}
-	if r.survey != nil || s.gather(r) {
-		return s.runWhenSurveyed(r)
+	if r.query != nil || s.gather(r) {
+		return s.runAfterQuery(r)
 	}
 	now := s.Node.Clock.Now()
-	if r.giveUpAt = cmp.Or(r.giveUpAt, now+s.leaderWait()); now < r.giveUpAt {
-		s.requests.until = r.giveUpAt
+	r.giveUpAt = cmp.Or(r.giveUpAt, now+s.leaderWait())
+	if now < r.giveUpAt {
+		s.leader.requests.until = r.giveUpAt
 		return false
 	}
 	s.failRequest(string(errGathering))
@@ -353,7 +356,7 @@ const (
 // begins anew.
 func (s *Session) gather(r *request) bool {
 	if r.round == nil {
-		r.step, r.census = nameFlushed, nil
+		r.step, r.keyListing = nameFlushed, nil
 	} else if !r.round.Done() {
 		return false
 	}
@@ -366,17 +369,17 @@ func (s *Session) gather(r *request) bool {
 		switch r.step {
 		case nameFlushed:
 			if w.Flushes {
-				r.round = s.Node.Leader.CensusForFlush(s.wake)
+				r.round = s.Node.Leader.ListKeysForFlush(s.wake)
 			}
 		case gatherQueues:
 			s.beginGathering(r, w)
 		case nameOthers:
-			if !w.Census || w.Flushes { // a flush leaves nothing at other nodes
+			if !w.ListKeys || w.Flushes { // a flush leaves nothing at other nodes
 				return true
 			}
-			s.beginCensus(r)
+			s.beginKeyListing(r)
 		default:
-			r.census.names = r.round.Named()
+			r.keyListing.names = r.round.Named()
 			return true
 		}
 	}
@@ -387,7 +390,7 @@ func (s *Session) gather(r *request) bool {
 func (s *Session) beginGathering(r *request, w route.Needs) {
 	if w.Flushes {
 		for _, name := range r.round.Named() {
-			if _, own := s.InDatabase(name); own || r.cmd.Name != "flushdb" {
+			if _, own := s.Access.InDatabase(name); own || r.cmd.Name != "flushdb" {
 				w.AddQueue(s.Node.Leader, []byte(name))
 			}
 		}
@@ -400,28 +403,29 @@ func (s *Session) beginGathering(r *request, w route.Needs) {
 
 // wordsOf returns the words of a request. The next call overwrites the slice.
 func (s *Session) wordsOf(r *request) [][]byte {
-	args, _, _ := resp.CutCommand(r.words, s.requests.args[:0])
+	args, _, _ := resp.CutCommand(r.words, s.leader.requests.args[:0])
 	if len(args) <= keepIDs {
-		s.requests.args = args
+		s.leader.requests.args = args
 	}
 	return args
 }
 
+// fullWordsOf returns the words of a request with the full names of queues. The next call may overwrite the slice.
+func (s *Session) fullWordsOf(r *request) [][]byte {
+	return access.FullNamesIn(s.Access.Database(), &r.cmd.Traits, s.wordsOf(r), s.Config.Get())
+}
+
 // runRequest runs the first request here. The client may have begun a later transaction meanwhile.
 func (s *Session) runRequest(r *request) {
-	tx, mode, history, quiet := s.tx, s.replyMode, s.history, s.quiet
-	defer func() {
-		s.tx, s.replyMode, s.history, s.quiet, s.census, s.requests.survey = tx, mode, history, quiet, nil, nil
-	}()
-	s.tx, s.replyMode, s.history, s.quiet, s.census = r.tx, repliesOn, r.history, quiet || r.noted, r.census
-	if s.requests.survey = r.survey; r.silent {
-		s.replyMode = repliesOff
-	}
-	from, args := s.beginReply(), slices.Clone(s.wordsOf(r))
+	defer s.restore(s.save())
+	s.tx, s.attempt = r.tx, attempt{history: r.history, counted: s.attempt.counted || r.noted, keyListing: r.keyListing, query: r.query}
+	s.Out.SetReplies(!r.silent, false)
+	from, args := s.Out.BeginReply(), slices.Clone(s.wordsOf(r))
 	s.lastTick = s.Ticks() // the wait does not count for the command
-	s.runHere(r.cmd, args, fullNamesIn(s.database, r.cmd, args, s.Config.Get()))
-	s.endReply(from)
-	if r.runs, r.noted, r.round, s.requests.until = s.waiter != nil, true, nil, 0; !r.runs {
+	s.runHere(r.cmd, args, access.FullNamesIn(s.Access.Database(), &r.cmd.Traits, args, s.Config.Get()))
+	s.Out.EndReply(from)
+	r.runs, r.noted, r.round, s.leader.requests.until = s.waiter() != nil, true, nil, 0
+	if !r.runs && r.wantsLoan == 0 {
 		s.endRequest()
 	}
 }

@@ -29,13 +29,13 @@ func TestRightsLostBeforeTheWait(t *testing.T) {
 		for _, less := range [][]string{{"on", ">pw", "~mail"}, {"off"}} {
 			change("on", ">pw", "~*", "&news", "&sports", "+@all")
 			s := first.another()
-			s.SetLogin(broker.Login{Name: "alice", Password: acl.HashOf([]byte("pw"))})
+			s.Access.SetLogin(broker.Login{Name: "alice", Password: acl.HashOf([]byte("pw"))})
 			cmd, fault := s.Admit(words(line))
 			require.Empty(t, fault)
 			change(less...)
 			s.Run(cmd, words(line))
 			require.Regexp(t, `^-NOPERM`, string(s.Reply.B), line)
-			require.False(t, s.Waits() || s.GetsPushes() || s.info.Blocked.Load(), line)
+			require.False(t, s.Waits() || s.Subscriber.GetsPushes() || s.info.Blocked.Load(), line)
 			s.Close(0, 0)
 		}
 	}

@@ -4,25 +4,30 @@ import (
 	"iter"
 	"slices"
 
-	"github.com/disqo/disqo/server/node/survey"
+	"github.com/disqo/disqo/server/node/queuequery"
 	"github.com/disqo/disqo/server/resp"
-	"github.com/disqo/disqo/server/route"
+	"github.com/disqo/disqo/server/session/access"
+	"github.com/disqo/disqo/server/session/route"
+	"github.com/disqo/disqo/server/session/table"
 )
 
 // This file applies package route to the session's commands and transactions.
 
 // view returns what routing may look at.
 func (s *Session) view() *route.View {
-	return &route.View{Leader: s.Node.Leader, Surveys: &s.Node.Surveys, Client: s, Config: s.Config.Get()}
+	return &route.View{Leader: s.Node.Leader, Queries: &s.Node.Queries, Client: s, Config: s.Config.Get()}
 }
 
 // IsAtLeader implements route.Client.
-func (s *Session) IsAtLeader() bool { return s.guest != nil || s.requests.sent > 0 }
+func (s *Session) IsAtLeader() bool { return s.forwarded != nil || s.leader.requests.sent > 0 }
 
 // routeOf returns where a command runs. args have the full names of queues.
 func (s *Session) routeOf(cmd *Command, args [][]byte) route.Route {
 	if cmd.IsExec {
 		return s.routeOfExec(s.tx)
+	}
+	if cmd.Name == "show" && s.followsScope(cmd, args) { // it asks the job's owner, and only this node knows the user's name for a refusal
+		return route.Local
 	}
 	return route.Of(s.view(), &cmd.Traits, args)
 }
@@ -32,11 +37,12 @@ func (s *Session) routeOfExec(t *transaction) (r route.Route) {
 	switch {
 	case t == nil || t.aborted:
 		return route.Local
-	case len(t.watched)+len(s.watched) > 0:
+	case len(t.watched)+len(s.watches.lists) > 0:
 		return route.NeedsLeader
 	}
 	for cmd, args := range s.commandsOf(t) {
-		if r = route.Join(r, s.routeOf(cmd, args)); r == route.NeedsLeader {
+		r = route.Join(r, s.routeOf(cmd, args))
+		if r == route.NeedsLeader {
 			break
 		}
 	}
@@ -46,7 +52,7 @@ func (s *Session) routeOfExec(t *transaction) (r route.Route) {
 // changesLists reports whether a transaction has a list write, or is conditional. A program that uses a queue in such a transaction
 // relies on the order of all its commands, so the leader runs them.
 func (s *Session) changesLists(t *transaction) bool {
-	if len(t.watched)+len(s.watched) > 0 {
+	if len(t.watched)+len(s.watches.lists) > 0 {
 		return true
 	}
 	for _, args := range t.commands() {
@@ -60,13 +66,13 @@ func (s *Session) changesLists(t *transaction) bool {
 // commandsOf returns the commands of a transaction that is about to run, with the full names of queues.
 func (s *Session) commandsOf(t *transaction) iter.Seq2[*Command, [][]byte] {
 	return func(yield func(*Command, [][]byte) bool) {
-		database, cfg := s.database, s.Config.Get()
+		database, cfg := s.Access.Database(), s.Config.Get()
 		for _, args := range t.commands() {
 			cmd := s.find(args[0])
-			if !yield(cmd, fullNamesIn(database, cmd, args, cfg)) {
+			if !yield(cmd, access.FullNamesIn(database, &cmd.Traits, args, cfg)) {
 				return
 			}
-			database = s.databaseAfter(database, cmd, args)
+			database = s.Access.DatabaseAfter(database, &cmd.Traits, args)
 		}
 	}
 }
@@ -93,10 +99,10 @@ func (s *Session) needsOfExec(r route.Route, t *transaction) (w route.Needs) {
 			w.Reads = append(w.Reads, cmd.Reads(args)...)
 		}
 	}
-	for _, watched := range [...][]watch{t.watched, s.watched} {
+	for _, watched := range [...][]watch{t.watched, s.watches.lists} {
 		for i := range watched {
-			if w.AddRead(s.view(), watched[i].list) || watched[i].version.NeedsSurvey() {
-				w.Reads = append(w.Reads, survey.Read{Queue: string(watched[i].list)})
+			if w.AddRead(s.view(), watched[i].list) || watched[i].version.NeedsQuery() {
+				w.Reads = append(w.Reads, queuequery.Read{Queue: string(watched[i].list)})
 			}
 		}
 	}
@@ -111,12 +117,12 @@ func (s *Session) addUpcoming(w *route.Needs) {
 	if s.Upcoming == nil {
 		return
 	}
-	cfg, u, left := s.Config.Get(), s.User(), lookAhead
+	cfg, u, left := s.Config.Get(), s.Access.User(), lookAhead
 	s.Upcoming(func(args [][]byte) bool {
-		if cmd := s.find(args[0]); cmd != nil && cmd.Lists != route.NoLists && cmd.Reads == nil && cmd.validArgCount(args) {
+		if cmd := s.find(args[0]); cmd != nil && cmd.Lists != route.NoLists && cmd.Reads == nil && table.ValidArgCount(cmd.Command, args) {
 			queues, _ := cmd.QueuesIn(args, cfg)
 			for _, name := range queues {
-				name = s.FullName(name)
+				name = s.Access.FullName(name)
 				if repeated := string(name) == string(w.Queues[len(w.Queues)-1]); !repeated && u.Queue(string(name)) {
 					w.AddQueue(s.Node.Leader, name)
 				}
@@ -131,12 +137,12 @@ func (s *Session) addUpcoming(w *route.Needs) {
 // or there was no leader when it began.
 func (s *Session) waitsInVain(w *waiter) bool {
 	book := s.Node.Rules.Book()
-	if !book.HasLimits() || w.pop != nil || s.guest != nil || !s.Node.Leader.Forwards() {
+	if !book.HasLimits() || w.pop != nil || s.forwarded != nil || !s.Node.Leader.Forwards() {
 		return false
 	}
 	args, _, _ := resp.CutCommand(w.words, nil)
 	queues, _ := w.cmd.QueuesIn(args, s.Config.Get())
-	return slices.ContainsFunc(queues, func(name []byte) bool { return book.For(s.FullName(name)).Limited() })
+	return slices.ContainsFunc(queues, func(name []byte) bool { return book.For(s.Access.FullName(name)).Limited() })
 }
 
 // Reroute implements rulebook.Rerouter. The session then asks waitsInVain.

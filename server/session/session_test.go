@@ -15,11 +15,12 @@ import (
 	"github.com/disqo/disqo/server/command"
 	"github.com/disqo/disqo/server/config"
 	"github.com/disqo/disqo/server/session"
+	"github.com/disqo/disqo/server/session/output"
 	"github.com/disqo/disqo/store"
 )
 
 const (
-	waitFor   = 20 * time.Second
+	waitFor   = 30 * time.Second
 	pollEvery = time.Millisecond
 )
 
@@ -36,6 +37,10 @@ func newSession(t testing.TB, directives ...string) *client {
 	require.NoError(t, err)
 	srv, err := server.New(server.Options{Config: set, Log: slog.New(slog.NewTextHandler(io.Discard, nil)), Embedded: true})
 	require.NoError(t, err)
+	if set.Get().AppendOnly {
+		require.NoError(t, srv.Load(t.Context()))
+		srv.Loaded()
+	}
 	srv.Node.Start()
 	t.Cleanup(func() { require.NoError(t, srv.Close()) })
 	commands, err := command.New(nil)
@@ -69,12 +74,12 @@ func words(line string) (args [][]byte) {
 
 func (c *client) queued(queue string) int { return c.Node.Shards.QueueLen([]byte(queue)) }
 
-func start(d session.Delivery) uint64 {
+func start(d output.Delivery) uint64 {
 	at, _ := d.Span()
 	return at
 }
 
-func end(d session.Delivery) uint64 {
+func end(d output.Delivery) uint64 {
 	_, at := d.Span()
 	return at
 }
@@ -86,24 +91,24 @@ func TestPositionsOfDeliveredJobs(t *testing.T) {
 	for i := range 12 {
 		s.do(fmt.Sprintf("addjob q body%d 0", i))
 	}
-	s.Sent(len(s.Reply.B), 0)
-	s.SetSentBytes(1000)
+	s.Out.Sent(len(s.Reply.B), 0)
+	sent := s.Out.SentBytes()
 	s.do("getjob from q")                 // one job
 	s.do("getjob count 10 from q")        // ten jobs, as many as asked for
 	s.do("getjob count 100 from q other") // one job, so the array header is replaced
-	require.Len(t, s.Jobs(), 12)
+	require.Len(t, s.Out.Deliveries(), 12)
 	all := string(s.Reply.B)
-	for i, d := range s.Jobs() {
+	for i, d := range s.Out.Deliveries() {
 		start, end := d.Span()
-		part := all[start-1000 : end-1000]
+		part := all[start-sent : end-sent]
 		require.True(t, strings.HasPrefix(part, "*3\r\n$1\r\nq\r\n$40\r\n"+d.ID().String()), "job %d: %q", i, part)
 		require.True(t, strings.HasSuffix(part, fmt.Sprintf("body%d\r\n", i)), "job %d: %q", i, part)
 	}
-	_, end := s.Jobs()[4].Span()
-	s.Confirm(end)
-	require.Len(t, s.Jobs(), 7)
-	s.Confirm(1000 + uint64(len(all)))
-	require.Empty(t, s.Jobs())
+	_, end := s.Out.Deliveries()[4].Span()
+	s.Out.Confirm(end)
+	require.Len(t, s.Out.Deliveries(), 7)
+	s.Out.Confirm(sent + uint64(len(all)))
+	require.Empty(t, s.Out.Deliveries())
 }
 
 // Jobs return to their queue if their reply was not sent. An at-most-once job returns only if no byte of its reply was
@@ -112,18 +117,18 @@ func TestUnsentJobsReturnToQueue(t *testing.T) {
 	t.Parallel()
 	for _, c := range []struct {
 		once      bool
-		sent      func(d []session.Delivery) uint64
+		sent      func(d []output.Delivery) uint64
 		want      int
 		condition string
 	}{
-		{false, func([]session.Delivery) uint64 { return 0 }, 2, "nothing was sent"},
-		{false, func(d []session.Delivery) uint64 { return end(d[0]) }, 1, "the first was sent"},
-		{false, func(d []session.Delivery) uint64 { return end(d[1]) - 1 }, 1, "all but a byte was sent"},
-		{false, func(d []session.Delivery) uint64 { return end(d[1]) }, 0, "all was sent"},
-		{true, func([]session.Delivery) uint64 { return 0 }, 2, "nothing was sent"},
-		{true, func(d []session.Delivery) uint64 { return start(d[0]) + 1 }, 1, "a byte of the first was sent"},
-		{true, func(d []session.Delivery) uint64 { return start(d[1]) }, 1, "the first was sent"},
-		{true, func(d []session.Delivery) uint64 { return start(d[1]) + 1 }, 0, "a byte of the second was sent"},
+		{false, func([]output.Delivery) uint64 { return 0 }, 2, "nothing was sent"},
+		{false, func(d []output.Delivery) uint64 { return end(d[0]) }, 1, "the first was sent"},
+		{false, func(d []output.Delivery) uint64 { return end(d[1]) - 1 }, 1, "all but a byte was sent"},
+		{false, func(d []output.Delivery) uint64 { return end(d[1]) }, 0, "all was sent"},
+		{true, func([]output.Delivery) uint64 { return 0 }, 2, "nothing was sent"},
+		{true, func(d []output.Delivery) uint64 { return start(d[0]) + 1 }, 1, "a byte of the first was sent"},
+		{true, func(d []output.Delivery) uint64 { return start(d[1]) }, 1, "the first was sent"},
+		{true, func(d []output.Delivery) uint64 { return start(d[1]) + 1 }, 0, "a byte of the second was sent"},
 	} {
 		s := newSession(t)
 		option := ""
@@ -134,7 +139,7 @@ func TestUnsentJobsReturnToQueue(t *testing.T) {
 		s.do("addjob q b 0" + option)
 		s.do("getjob count 2 from q")
 		require.Zero(t, s.queued("q"))
-		s.Close(c.sent(s.Jobs()), c.sent(s.Jobs()))
+		s.Close(c.sent(s.Out.Deliveries()), c.sent(s.Out.Deliveries()))
 		require.Equal(t, c.want, s.queued("q"), "at most once %t, %s", c.once, c.condition)
 		st, _ := s.Node.Shards.QueueStat([]byte("q"))
 		events := &st.Counts.Events
@@ -193,7 +198,7 @@ func TestClientReply(t *testing.T) {
 	require.Empty(t, s.do("ping"))
 	s.do("addjob q x 0")
 	require.Empty(t, s.do("getjob from q"))
-	require.Empty(t, s.Jobs(), "a job without a reply does not return to its queue")
+	require.Empty(t, s.Out.Deliveries(), "a job without a reply does not return to its queue")
 	require.Equal(t, "+OK\r\n", s.do("client reply on"))
 	require.Empty(t, s.do("client reply skip"))
 	require.Empty(t, s.do("nonsense"))
@@ -208,9 +213,9 @@ func TestFetchStopsAtTheOutputLimit(t *testing.T) {
 	for range 20 {
 		s.do("addjob q " + body + " 0")
 	}
-	s.Sent(len(s.Reply.B), 0)
+	s.Out.Sent(len(s.Reply.B), 0)
 	require.Less(t, len(s.do("getjob count 20 from q")), 90_000)
-	require.Len(t, s.Jobs(), 7)
+	require.Len(t, s.Out.Deliveries(), 7)
 	require.Equal(t, 13, s.queued("q"), "the rest stays in the queue")
 	require.Less(t, len(s.do("qpeek q 100")), 90_000)
 	require.Contains(t, s.do("jscan busyloop reply all"), "-ERR the reply would exceed 65536 bytes")
@@ -255,7 +260,7 @@ func TestExecReplyIsLimited(t *testing.T) {
 	for range 20 {
 		s.do("addjob q " + strings.Repeat("x", 10_000) + " 0")
 	}
-	s.Sent(len(s.Reply.B), 0)
+	s.Out.Sent(len(s.Reply.B), 0)
 	s.do("multi")
 	for range 50 {
 		s.do("qpeek q 20")
@@ -284,7 +289,7 @@ func TestLatencyLatestDuringReset(t *testing.T) {
 		default:
 		}
 		require.Contains(t, []string{"*0", "*1"}, s.do("latency latest")[:2])
-		s.Sent(0, 0)
+		s.Out.Sent(0, 0)
 	}
 }
 

@@ -1,6 +1,6 @@
 package session
 
-import "github.com/disqo/disqo/server/route"
+import "github.com/disqo/disqo/server/session/route"
 
 // A node that has just started may lack the settings of queues, which decide where a job is added and whether it is delivered.
 // So commands that depend on them wait, with the route route.AwaitsRules.
@@ -25,13 +25,14 @@ func (s *Session) decideRoute(r *request) bool {
 		return true
 	}
 	mustRun := s.stopped && !r.cmd.IsGetJob
-	if s.requests.until = s.Node.Leader.AwaitsRulesUntil(); s.requests.until != 0 && !mustRun {
+	s.leader.requests.until = s.Node.Leader.AwaitsRulesUntil()
+	if s.leader.requests.until != 0 && !mustRun {
 		return s.giveUpOnRules(r)
 	}
 	if r.cmd.IsExec {
 		r.route = s.routeOfExec(r.tx)
 	} else {
-		r.route = s.routeOf(r.cmd, fullNamesIn(s.database, r.cmd, s.wordsOf(r), s.Config.Get()))
+		r.route = s.routeOf(r.cmd, s.fullWordsOf(r))
 	}
 	if r.route == route.Local {
 		r.route = route.PrefersLeader // if a GETJOB waits, and must begin again because its queue gets limits
@@ -49,10 +50,10 @@ func (s *Session) giveUpOnRules(r *request) bool {
 	}
 	switch now := s.Node.Clock.Now(); {
 	case s.stopped:
-	case r.timeout == 0 && !noHang, s.requests.until <= now+rulesGrace:
+	case r.timeout == 0 && !noHang, s.leader.requests.until <= now+rulesGrace:
 		return false
 	case now < deadline:
-		s.requests.until = min(s.requests.until, deadline)
+		s.leader.requests.until = min(s.leader.requests.until, deadline)
 		return false
 	case r.cmd.IsAddJob:
 		s.failRequest(errNoRules)

@@ -1,12 +1,11 @@
 package session
 
 import (
-	"cmp"
 	"slices"
 
-	"github.com/disqo/disqo/server/acl"
 	"github.com/disqo/disqo/server/broker"
-	"github.com/disqo/disqo/server/pubsub"
+	"github.com/disqo/disqo/server/broker/pubsub"
+	"github.com/disqo/disqo/server/internal/fault"
 	"github.com/disqo/disqo/store/jobid"
 	"github.com/disqo/disqo/store/wire"
 )
@@ -18,12 +17,7 @@ func (s *Session) Subscribe(command string, kind pubsub.Kind, names [][]byte) {
 		s.Fail(err)
 		return
 	}
-	sub := s.Client.Subscriber.Load()
-	if sub == nil {
-		sub = pubsub.NewSubscriber(s.Reply.Proto, s.PushFrame)
-		sub.Rights = s.presentRights
-		s.Client.Subscriber.Store(sub)
-	}
+	sub := s.Subscriber.Subscriptions(s.Reply.Proto, s.Access.CurrentRights)
 	if err := s.admitSubscriptions(names); err != nil {
 		s.Fail(err)
 		return
@@ -47,12 +41,7 @@ func (s *Session) awaitPeers(kind pubsub.Kind, names [][]byte) {
 	}
 }
 
-// presentRights returns the rights that the client has now. It is safe for concurrent use.
-func (s *Session) presentRights() pubsub.Rights {
-	return cmp.Or(s.Client.Login.Load().Owner(s.Config.Get()), acl.Nobody)
-}
-
-// mayWatchChannels is mayWatch for the jobs whose channels are among the names.
+// mayWatchChannels returns an error if one of the names is the channel of a job that the user may not access.
 func (s *Session) mayWatchChannels(kind pubsub.Kind, names [][]byte) error {
 	var ids []jobid.ID
 	for _, name := range names {
@@ -115,6 +104,34 @@ func (s *Session) confirm(command string, name []byte) {
 	}
 	s.Reply.Int(int64(channels + patterns))
 	if !s.InExec {
-		s.keepUntil = len(s.Reply.B)
+		s.Out.Keep()
+	}
+}
+
+// StartMonitor starts MONITOR. It returns false if the client already uses MONITOR, or has lost the right to it.
+func (s *Session) StartMonitor() bool {
+	return s.Subscriber.StartMonitor() && s.mayGetPushes(len(s.Reply.B))
+}
+
+// mayGetPushes must be called after a client has started to get pushes. If the client has lost rights since the current
+// command was admitted, it ends all pushes, and the reply of the command, which begins at from, is an error.
+func (s *Session) mayGetPushes(from int) bool {
+	if !s.Access.RightsLost() {
+		return true
+	}
+	s.Subscriber.Stop()
+	s.Subscriber.Discard()
+	s.Out.Retract(from)
+	s.Fail(fault.ErrRightsLost)
+	return false
+}
+
+// HasPushes reports whether AddPushes has something to add.
+func (s *Session) HasPushes() bool { return s.Subscriber.CanFlush(s.InExec) }
+
+// AddPushes adds what was pushed to the replies. It does not wait for ADDJOBs that need copies, unless they are part of an EXEC.
+func (s *Session) AddPushes() {
+	if s.HasPushes() {
+		s.Subscriber.Flush(s.InExec)
 	}
 }

@@ -4,9 +4,10 @@ import (
 	"bytes"
 	"slices"
 
+	"github.com/disqo/disqo/replication/forward/message"
 	"github.com/disqo/disqo/server/broker"
-	"github.com/disqo/disqo/server/forward/message"
-	"github.com/disqo/disqo/server/route"
+	"github.com/disqo/disqo/server/internal/arg"
+	"github.com/disqo/disqo/server/session/route"
 	"github.com/disqo/disqo/store/planted"
 )
 
@@ -25,9 +26,9 @@ const (
 	errAddUnsent     = "NOREPL Timeout reached before a leader could take the job, so it was not added; try again"
 )
 
-// timeoutOf returns the timeout of a new request. For a guest, the client's node watches the time.
+// timeoutOf returns the timeout of a new request. For a forwarded session, the client's node watches the time.
 func (s *Session) timeoutOf(cmd *Command, args [][]byte) int64 {
-	if cmd.Timeout == nil || s.guest != nil {
+	if cmd.Timeout == nil || s.forwarded != nil {
 		return 0
 	}
 	timeout, err := cmd.Timeout(args, s.Config.Get())
@@ -37,10 +38,9 @@ func (s *Session) timeoutOf(cmd *Command, args [][]byte) int64 {
 	return timeout
 }
 
-// requestDeadline returns when this node answers the first request itself; 0: never. In a pipeline, the leader begins a wait only
+// deadline returns when this node answers the first request itself; 0: never. In a pipeline, the leader begins a wait only
 // after its reply to the command before. A large reply that keeps arriving is not cut off.
-func (s *Session) requestDeadline() int64 {
-	q := &s.requests
+func (q *requests) deadline() int64 {
 	if len(q.line) == 0 || planted.Is(planted.NoDeadline) {
 		return 0
 	}
@@ -58,21 +58,22 @@ func (s *Session) requestDeadline() int64 {
 // copiesDeadline returns until when the current ADDJOB waits for copies.
 func (s *Session) copiesDeadline(timeout int64) int64 {
 	now := s.Node.Clock.Now()
-	if s.history.began == 0 {
+	if s.attempt.history.began == 0 {
 		return now + timeout
 	}
-	return max(s.history.began+timeout, now+min(timeout, copiesLeast))
+	return max(s.attempt.history.began+timeout, now+min(timeout, copiesLeast))
 }
 
 // timeOutRequest ends the first request if its deadline has passed, and reports whether it has.
 func (s *Session) timeOutRequest() bool {
-	if at := s.requestDeadline(); at == 0 || s.Node.Clock.Now() < at {
+	if at := s.leader.requests.deadline(); at == 0 || s.Node.Clock.Now() < at {
 		return false
 	}
-	r, forwarded := s.requests.line[0], s.requests.sent > 0
+	r, forwarded := s.leader.requests.line[0], s.leader.requests.sent > 0
 	if forwarded {
-		if s.link.late++; s.link.blocked {
-			s.endLateWait()
+		s.leader.link.late++
+		if s.leader.link.blocked {
+			s.leader.link.endLateWait()
 		}
 		s.setBlocked(false)
 	}
@@ -92,12 +93,15 @@ func (s *Session) timeOutRequest() bool {
 // endTimedOutWait answers a GETJOB, a pop or a move.
 func (s *Session) endTimedOutWait(r *request) {
 	if r.nonce != 0 {
-		s.requests.lateMove = lateMove{slices.Clone(r.words), r.nonce}
+		s.leader.requests.lateMove = lateMove{slices.Clone(r.words), r.nonce}
 	}
 	switch {
 	case r.silent:
-	case r.cmd.IsGetJob && !s.RightsLost(): // its plain queues may have jobs here
+	case r.cmd.IsGetJob && !s.Access.RightsLost(): // its plain queues may have jobs here
 		get := s.getOf(r)
+		if !get.NoHang { // its time is over, so it asks no other node
+			get.Scope = arg.ScopeLocal
+		}
 		get.NoHang, get.Shares = true, nil
 		s.Get(&get)
 	default:
@@ -113,28 +117,28 @@ type lateMove struct {
 }
 
 // mayResumeMove reports whether a command must become a request, for resumeMove.
-func (s *Session) mayResumeMove(cmd *Command) bool {
-	return s.requests.lateMove.nonce != 0 && cmd.Lists == route.MovesToList
+func (q *requests) mayResumeMove(cmd *Command) bool {
+	return q.lateMove.nonce != 0 && cmd.Lists == route.MovesToList
 }
 
 // resumeMove makes a new request a second attempt at the late move, if it is the same command. So a worker still gets its element.
-func (s *Session) resumeMove(r *request) {
-	if m := &s.requests.lateMove; bytes.Equal(m.words, r.words) {
+func (q *requests) resumeMove(r *request) {
+	if m := &q.lateMove; bytes.Equal(m.words, r.words) {
 		r.nonce, r.retried = m.nonce, true
 		*m = lateMove{}
 	}
 }
 
-// endLateWait is called when a request that has timed out waits at the leader.
-func (s *Session) endLateWait() {
-	s.link.stream.Signal(message.AppendNumbers(nil, uint64(broker.UnblockError), s.link.answered+1))
+// endLateWait tells the leader to end the wait of a request that has timed out here.
+func (l *link) endLateWait() {
+	l.stream.Signal(message.AppendNumbers(nil, uint64(broker.UnblockError), l.answered+1))
 }
 
 // dropLateReply takes the leader's reply to a request that has timed out.
 func (s *Session) dropLateReply(size int) {
-	l := &s.link
+	l := &s.leader.link
 	l.late, l.answered, l.offset = l.late-1, l.answered+1, l.offset+uint64(size)
-	for ; len(l.arriving) > 0 && l.arriving[0].end <= l.offset; l.arriving = l.arriving[1:] {
+	for ; len(l.arriving) > 0 && l.arriving[0].EndsBy(l.offset); l.arriving = l.arriving[1:] {
 		l.arriving[0].Return(s.Node)
 		l.seen++
 	}

@@ -6,9 +6,8 @@ import (
 
 	"github.com/tidwall/redcon"
 
-	"github.com/disqo/disqo/server/fault"
-	"github.com/disqo/disqo/server/node/queueing"
-	"github.com/disqo/disqo/server/route"
+	"github.com/disqo/disqo/server/internal/fault"
+	"github.com/disqo/disqo/server/session/route"
 )
 
 // transaction has the commands since MULTI. EXEC executes them in order and replies with one array. Its list commands
@@ -17,10 +16,11 @@ type transaction struct {
 	buf     []byte // the commands, each encoded as an array of bulk strings
 	n       int    // number of commands
 	aborted bool   // a command was refused, so EXEC executes nothing
+	audited bool   // a command may need a line in the audit log
 
 	watched []watch // from EXEC on
 
-	database string // Session.database after the commands so far; see followSelect
+	database string // the prefix of the database after the commands so far
 }
 
 // abort makes EXEC fail.
@@ -34,11 +34,21 @@ func (t *transaction) commands() iter.Seq2[int, [][]byte] {
 	return func(yield func(int, [][]byte) bool) {
 		var args [][]byte
 		for i, rest := 0, t.buf; i < t.n; i++ {
-			if _, args, _, rest, _ = redcon.ReadNextCommand(rest, args[:0]); !yield(i, args) {
+			_, args, _, rest, _ = redcon.ReadNextCommand(rest, args[:0])
+			if !yield(i, args) {
 				return
 			}
 		}
 	}
+}
+
+// from returns the rest of the transaction from the command with a number on.
+func (t *transaction) from(number int) *transaction {
+	rest := &transaction{buf: t.buf, n: t.n - number}
+	for range number {
+		_, _, _, rest.buf, _ = redcon.ReadNextCommand(rest.buf, nil)
+	}
+	return rest
 }
 
 // queue stores a command for EXEC.
@@ -51,11 +61,6 @@ func (s *Session) queue(cmd *Command, args [][]byte) {
 	}
 	if t.aborted {
 		s.Reply.Status("QUEUED")
-		return
-	}
-	if servesLists := s.Node.Peers.Standalone() || s.Node.Leader.Leads(); cmd.Lists.Adds() && servesLists && !s.Node.Queues.HasMemory(queueing.Growth{}) {
-		t.abort()
-		s.Fail(fault.ErrOOM)
 		return
 	}
 	size := int64(len(t.buf))
@@ -75,6 +80,7 @@ func (s *Session) queue(cmd *Command, args [][]byte) {
 		return
 	}
 	t.n++
+	t.audited = t.audited || cmd.audit != nil
 	t.buf = redcon.AppendArray(t.buf, len(args))
 	for _, a := range args {
 		t.buf = redcon.AppendBulk(t.buf, a)
@@ -82,13 +88,16 @@ func (s *Session) queue(cmd *Command, args [][]byte) {
 	s.Reply.Status("QUEUED")
 }
 
+// InTransaction implements access.Session.
+func (s *Session) InTransaction() bool { return s.tx != nil || s.InExec }
+
 // Multi is the command MULTI.
 func Multi(s *Session, _ [][]byte) {
 	if s.tx != nil {
 		s.Reply.Error("ERR MULTI calls can not be nested")
 		return
 	}
-	s.tx = &transaction{database: s.database}
+	s.tx = &transaction{database: s.Access.Database()}
 	s.Reply.Status("OK")
 }
 
@@ -105,8 +114,8 @@ func Discard(s *Session, _ [][]byte) {
 // takeTransaction ends MULTI, and returns the transaction with the lists that were watched for it.
 func (s *Session) takeTransaction() *transaction {
 	t := s.tx
-	s.tx, t.watched = nil, append(t.watched, s.watched...)
-	s.unwatch()
+	s.tx, t.watched = nil, append(t.watched, s.watches.lists...)
+	s.watches.clear()
 	return t
 }
 
@@ -121,48 +130,52 @@ func Exec(s *Session, _ [][]byte) {
 		s.Reply.Error("EXECABORT Transaction discarded because of previous errors.")
 		return
 	}
+	defer func() { s.atomic.additions, s.atomic.found = additions{}, nil }()
 	lists := s.findListSpan(t)
-	if !s.hasMemoryFor(&lists) {
-		s.Reply.Error(s.unlessPushed("EXECABORT Transaction discarded because of: " + string(fault.ErrOOM)))
-		return
-	}
-	if lists.first >= 0 && !s.User().Every() {
-		s.findJobsOfExec(t)
-		defer func() { s.foundInExec = nil }()
-	}
-	s.InExec, s.listRefused = true, false
+	s.InExec, s.atomic.listRefused = true, false
 	defer func() { s.InExec = false }()
-	if s.replacement == nil && s.Node.Peers.Size() > 1 && s.replacesJobs(t) {
+	if s.atomic.replacement == nil && s.Node.Peers.Size() > 1 && s.replacesJobs(t) {
 		s.beginReplacement()
 		defer s.endReplacement()
 	}
-	defer s.endHold() // if a command panics
+	s.atomic.deletions = s.planDeletions(t, &lists)
+	defer func() { s.atomic.deletions = deletions{} }()
+	defer s.endTxLock() // if it ends early, or a command panics
+	if err := s.prepareExec(t, &lists); err != nil {
+		s.Reply.Error(s.unlessPushed("EXECABORT Transaction discarded because of: " + fault.Text(err)))
+		return
+	}
 	if len(t.watched) > 0 {
-		if s.beginListSpan(&lists); s.hasChanged(t.watched) {
+		if s.hasChanged(t.watched) {
 			s.Reply.NullArray()
 			return
 		}
 		if lists.last < 0 {
-			s.endHold()
+			s.endTxLock()
 		}
 	}
-	s.execStart = len(s.Reply.B)
-	s.Reply.Array(t.n)
-	limit := len(s.Reply.B) + s.ReplyLimit()
+	s.Out.BeginExec(t.n)
+	limit := len(s.Reply.B) + s.Out.ReplyLimit()
 	for i, args := range t.commands() {
-		if i == lists.first && len(t.watched) == 0 {
-			s.beginListSpan(&lists)
+		if i == lists.first && i > 0 && lists.err == nil {
+			s.beginLateSpan(t, &lists)
 		}
-		s.execOne(args, limit, &lists)
+		s.execOne(i, args, limit, &lists)
 		if i == lists.last {
 			s.endListSpan(&lists, limit)
+		}
+		if i == s.atomic.deletions.until {
+			s.runMovedDeletions(&lists, limit)
 		}
 	}
 }
 
 // execOne executes a command of EXEC, unless the replies have reached limit.
-func (s *Session) execOne(args [][]byte, limit int, lists *listSpan) {
-	if len(s.Reply.B) >= limit {
+func (s *Session) execOne(number int, args [][]byte, limit int, lists *listSpan) {
+	if s.atomic.additions.removes {
+		defer s.noteReply(s.find(args[0]), len(s.Reply.B))
+	}
+	if len(s.Reply.B)-s.Out.RangeBytes() >= limit {
 		s.Reply.Error(fault.Refusal(s.find(args[0]).Name, errExecFull))
 		return
 	}
@@ -171,16 +184,18 @@ func (s *Session) execOne(args [][]byte, limit int, lists *listSpan) {
 	switch {
 	case refusal != "":
 		s.Reply.Error(refusal)
+	case isList && s.atomic.listRefused:
+		s.Reply.Error(fault.Refusal(cmd.Name, s.unlessPushed(errAfterRefusal)))
 	case isList && lists.err != nil:
 		s.Reply.Error(fault.Refusal(cmd.Name, s.unlessPushed(fault.Text(lists.err))))
-	case isList && s.listRefused:
-		s.Reply.Error(fault.Refusal(cmd.Name, s.unlessPushed(errAfterRefusal)))
-	case s.holds() && s.mustPostpone(lists, cmd, args):
-		s.postpone(lists, cmd, full)
+	case s.atomic.deletions.moves(number, cmd, args):
+		s.moveDeletion(lists, postponed{cmd: cmd, args: full})
+	case s.inTxLock() && s.mustPostpone(lists, cmd, args):
+		s.postpone(&lists.postponed, postponed{cmd: cmd, args: full})
 	case lists.first >= 0:
 		s.runBesideLists(lists, cmd, full)
 	default:
-		s.run(cmd, full)
+		s.runInExec(cmd, full)
 	}
 }
 

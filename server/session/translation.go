@@ -8,16 +8,17 @@ func (s *Session) Translate() { s.translated = true }
 
 // Answer adds a bulk string to the replies, for a request that needs no command. It comes after the replies to all earlier ones.
 func (s *Session) Answer(text []byte) {
-	from := s.beginReply()
+	from := s.Out.BeginReply()
 	s.Reply.Bulk(text)
 	s.deferReplies(from)
 }
 
-// Translated is Sent for replies that a front end has taken. Their jobs count as arrived, so they must be held ones.
+// Translated removes n bytes of replies that a front end has taken; for keep, see output.Buffer.Sent. Their jobs count as arrived,
+// so they must be held ones.
 func (s *Session) Translated(n, keep int) {
-	s.Sent(n, keep)
-	s.Confirm(s.sentBytes)
+	s.Out.Sent(n, keep)
+	s.Out.Confirm(s.Out.SentBytes())
 }
 
 // Repeats reports whether a leader that has failed may have run the current command already.
-func (s *Session) Repeats() bool { return s.history.retried }
+func (s *Session) Repeats() bool { return s.attempt.history.retried }

@@ -7,6 +7,8 @@ import (
 	"strconv"
 
 	"github.com/disqo/disqo/server/resp"
+	"github.com/disqo/disqo/server/session/access"
+	"github.com/disqo/disqo/server/session/output"
 	"github.com/disqo/disqo/store"
 )
 
@@ -25,7 +27,8 @@ func (s *Session) shareOf(name []byte) int {
 	return s.Node.Shards.QueueLen(name)
 }
 
-// sharesOf is shareOf for the queues of a GETJOB. A queue that is named again has further turns, but no further jobs.
+// sharesOf returns how many jobs this node can deliver for each queue of a GETJOB. If a queue is named several times, its jobs
+// are divided among those places.
 func (s *Session) sharesOf(queues [][]byte) []int {
 	shares := make([]int, len(queues))
 	for _, places := range placesOf(queues) {
@@ -48,7 +51,7 @@ func placesOf(queues [][]byte) map[string][]int {
 
 // GetsFromLeader reports whether the turn of one of the leader's queues may come in a GETJOB.
 func (s *Session) GetsFromLeader(args [][]byte) bool {
-	get, _ := s.Commands.original["getjob"].Gets(args, s.Config.Get()) // the command itself reports an error
+	get, _ := s.Commands.Original("getjob").Gets(args, s.Config.Get()) // the command itself reports an error
 	first := slices.IndexFunc(get.Queues, s.Node.Leader.IsList)
 	if first <= 0 || first < get.Count {
 		return first >= 0
@@ -61,7 +64,7 @@ func (s *Session) GetsFromLeader(args [][]byte) bool {
 
 // getOf returns the options of a request that is a GETJOB.
 func (s *Session) getOf(r *request) GetJob {
-	get, _ := r.cmd.Gets(fullNamesIn(s.database, r.cmd, slices.Clone(s.wordsOf(r)), s.Config.Get()), s.Config.Get())
+	get, _ := r.cmd.Gets(access.FullNamesIn(s.Access.Database(), &r.cmd.Traits, slices.Clone(s.wordsOf(r)), s.Config.Get()), s.Config.Get())
 	return get
 }
 
@@ -71,12 +74,14 @@ func (s *Session) namesPlainQueue(r *request) bool {
 
 // leadersPart returns the words of a GETJOB for the leader, and notes whether it is split.
 func (s *Session) leadersPart(r *request) []byte {
-	if r.split = false; !s.namesPlainQueue(r) {
+	r.split = false
+	if !s.namesPlainQueue(r) {
 		return r.words
 	}
 	get := s.getOf(r)
 	shares := s.sharesOf(get.Queues)
-	if r.split = get.NoHang || slices.Max(shares) > 0; !r.split {
+	r.split = get.NoHang || slices.Max(shares) > 0
+	if !r.split {
 		return r.words
 	}
 	for i, share := range shares {
@@ -112,23 +117,24 @@ func (s *Session) leadersTurns(get *GetJob) (refusal string) {
 
 // joinTurns writes the reply to a GETJOB that was split. It returns false if there was no job after all, and the command must wait for one.
 func (s *Session) joinTurns(r *request, theirs []byte) (replied bool) {
-	get, from, first := s.getOf(r), len(s.Reply.B), len(s.sent)
+	get, from, first := s.getOf(r), len(s.Reply.B), s.Out.Unconfirmed()
 	_, count, jobs, _ := resp.CutHead(theirs)
-	s.link.offset += uint64(len(theirs) - len(jobs))
+	s.leader.link.offset += uint64(len(theirs) - len(jobs))
 	s.passOn(jobs)
 
 	own := get
 	own.Queues = slices.DeleteFunc(slices.Clone(get.Queues), s.Node.Leader.IsList)
 	var err error
-	if own.Count -= max(0, count); own.Count > 0 {
+	own.Count -= max(0, count)
+	if own.Count > 0 {
 		own.Queues, _ = s.AdmitQueues(s.Node, own.Queues)
-		_, err = s.fetch(&own)
+		_, err = s.fetchInScope(&own)
 	}
 	for _, name := range own.Queues {
 		s.Node.Shards.EndFetch(name)
 	}
 	switch {
-	case len(s.sent) > first:
+	case s.Out.Unconfirmed() > first:
 		s.sortTurns(get.Queues, from, first)
 	case err != nil:
 		s.Fail(err)
@@ -140,31 +146,26 @@ func (s *Session) joinTurns(r *request, theirs []byte) (replied bool) {
 	return true
 }
 
-// sortTurns replaces the replies from a position on by an array of their jobs, in turn by queue. s.sent has the jobs from first on.
+// sortTurns replaces the replies from a position on by an array of their jobs, in turn by queue. first is their first delivery.
 func (s *Session) sortTurns(queues [][]byte, from, first int) {
 	type turn struct {
-		Delivery
-		text         []byte
+		output.Delivery
 		round, queue int
 	}
-	old, turns, taken := slices.Clone(s.Reply.B[from:]), []turn(nil), map[int]int{}
+	turns, taken := []turn(nil), map[int]int{}
 	places := placesOf(queues)
-	for _, d := range s.sent[first:] {
-		text := old[int(d.start-s.sentBytes)-from : int(d.end-s.sentBytes)-from]
-		_, _, fields, _ := resp.CutHead(text)
+	for _, d := range s.Out.Deliveries()[first:] {
+		_, _, fields, _ := resp.CutHead(s.Out.BytesOf(&d))
 		_, size, name, _ := resp.CutHead(fields)
-		queue := slices.IndexFunc(queues, func(q []byte) bool { return s.ShownName(string(q)) == string(name[:size]) })
+		queue := slices.IndexFunc(queues, func(q []byte) bool { return s.Access.ShownName(string(q)) == string(name[:size]) })
 		own, n := places[string(queues[queue])], taken[queue]
-		turns = append(turns, turn{d, text, n / len(own), own[n%len(own)]})
+		turns = append(turns, turn{d, n / len(own), own[n%len(own)]})
 		taken[queue]++
 	}
 	slices.SortStableFunc(turns, func(a, b turn) int { return cmp.Or(cmp.Compare(a.round, b.round), cmp.Compare(a.queue, b.queue)) })
-	s.Reply.B = s.Reply.B[:from]
-	s.Reply.Array(len(turns))
+	jobs := make([]output.Delivery, len(turns))
 	for i, t := range turns {
-		t.start = s.sentBytes + uint64(len(s.Reply.B))
-		s.Reply.B = append(s.Reply.B, t.text...)
-		t.end = s.sentBytes + uint64(len(s.Reply.B))
-		s.sent[first+i] = t.Delivery
+		jobs[i] = t.Delivery
 	}
+	s.Out.Reorder(from, jobs)
 }

@@ -1,16 +1,16 @@
 package session
 
 import (
-	"slices"
 	"strings"
 
-	"github.com/disqo/disqo/server/arg"
 	"github.com/disqo/disqo/server/broker"
-	"github.com/disqo/disqo/server/catalog"
-	"github.com/disqo/disqo/server/fault"
+	"github.com/disqo/disqo/server/command/catalog"
+	"github.com/disqo/disqo/server/internal/arg"
+	"github.com/disqo/disqo/server/internal/fault"
+	"github.com/disqo/disqo/server/session/table"
 )
 
-// errProxy does not begin with ERR, because it is what the client gets for its first command; see Refusal.
+// errProxy does not begin with ERR, because it is what the client gets for its first command; see fault.Refusal.
 const errProxy = "DENIED Disqo does not speak the PROXY protocol: switch it off at the load balancer"
 
 // isProxyHeader reports whether an inline command is really a header of the PROXY protocol. Version 1 is one line.
@@ -35,9 +35,9 @@ func (s *Session) refuseUnknown(args [][]byte) (refusal string) {
 			"client", s.Client.Addr)
 		s.Closing = true
 	}
-	name := string(args[0][:min(len(args[0]), longestName)])
+	name := string(args[0][:min(len(args[0]), table.LongestName)])
 	s.logUnsupported(name)
-	return fault.Refusal(name, s.Commands.unknown(args[0]))
+	return fault.Refusal(name, s.Commands.UnknownError(args[0]))
 }
 
 // WarnOfProxy logs that a connection is closed because it began with a header of the PROXY protocol.
@@ -50,22 +50,12 @@ func WarnOfProxy(b *broker.Broker, client, protocol string) {
 // the element that they have just popped.
 func (s *Session) logUnsupported(name string) {
 	instead := catalog.InsteadOf(name)
-	if instead == "" || !s.Authenticated(s.Config.Get()) {
+	if instead == "" || !s.Access.Authenticated(s.Config.Get()) {
 		return
 	}
 	name = strings.ToUpper(name)
-	if s.Commands.noteLogged(name) {
+	if s.Commands.NoteLogged(name) {
 		s.Log.Warn("a client has sent a command of Redis that Disqo does not have; docs/migrate/redis.md says which programs work",
 			"command", name, "instead", instead, "client", s.Client.Addr)
 	}
-}
-
-// noteLogged reports whether an unsupported command is not in the log yet. There are only as many as the catalog names.
-func (c *Commands) noteLogged(name string) (first bool) {
-	c.loggedMu.Lock()
-	defer c.loggedMu.Unlock()
-	if first = !slices.Contains(c.logged, name); first {
-		c.logged = append(c.logged, name)
-	}
-	return first
 }

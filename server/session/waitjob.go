@@ -7,8 +7,8 @@ import (
 
 	"github.com/disqo/disqo/server/acl"
 	"github.com/disqo/disqo/server/broker"
-	"github.com/disqo/disqo/server/fault"
-	"github.com/disqo/disqo/server/pubsub"
+	"github.com/disqo/disqo/server/broker/pubsub"
+	"github.com/disqo/disqo/server/internal/fault"
 	"github.com/disqo/disqo/server/resp"
 	"github.com/disqo/disqo/store"
 	"github.com/disqo/disqo/store/jobid"
@@ -19,6 +19,7 @@ const errTooManyWatches fault.Reply = "ERR clients wait for too many jobs; try a
 
 // jobWait is a WAITJOB that waits. It is a subscriber of the job's channel, on which only the broker publishes.
 type jobWait struct {
+	s          *Session
 	sub        *pubsub.Subscriber
 	user       *acl.User // as it was when the wait began
 	until      int64     // when it times out, in milliseconds; 0: never
@@ -30,7 +31,7 @@ type jobWait struct {
 // WaitJob replies how a job ended. If it has not ended, it waits for that at most timeout milliseconds, 0: without a
 // limit. After that, the reply is null. withResult makes it an array, see ReplyOutcome.
 func (s *Session) WaitJob(id *jobid.ID, timeout int64, withResult bool) {
-	w := &jobWait{user: s.User(), withResult: withResult}
+	w := &jobWait{s: s, user: s.Access.User(), withResult: withResult}
 	if timeout > 0 {
 		w.until = s.Node.Clock.Now() + timeout
 	}
@@ -67,7 +68,7 @@ func (s *Session) WaitJob(id *jobid.ID, timeout int64, withResult bool) {
 	case s.InExec:
 		s.replyNoOutcome(withResult)
 	default:
-		s.jobWait = w
+		s.blocking = w
 		return
 	}
 	s.PubSub.Leave(w.sub)
@@ -122,11 +123,11 @@ func (s *Session) outcomeText(id *jobid.ID, outcome wire.Outcome) string {
 	return broker.OutcomeText(outcome, reason)
 }
 
-// settleJobWait replies to the waiting WAITJOB if its job has ended, or if its time is over.
-func (s *Session) settleJobWait() bool {
-	w := s.jobWait
+// Step implements output.Pending. It replies when the job has ended, the time is over, or the broker stops.
+func (w *jobWait) Step() bool {
+	s := w.s
 	switch outcome := w.outcome.Load(); {
-	case outcome != nil && s.lostRightsOf(w.user):
+	case outcome != nil && s.Access.LostRightsOf(w.user):
 		s.Fail(fault.ErrRightsLost)
 	case outcome != nil:
 		s.Logged.Add(s.Node.Shards.Logged())
@@ -136,11 +137,15 @@ func (s *Session) settleJobWait() bool {
 	default:
 		return false
 	}
-	s.endJobWait()
+	w.Cancel()
 	return true
 }
 
-func (s *Session) endJobWait() {
-	s.PubSub.Leave(s.jobWait.sub)
-	s.jobWait = nil
+// Due implements output.Pending.
+func (w *jobWait) Due() int64 { return w.until }
+
+// Cancel implements output.Pending.
+func (w *jobWait) Cancel() {
+	w.s.PubSub.Leave(w.sub)
+	w.s.blocking = nil
 }

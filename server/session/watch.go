@@ -4,61 +4,77 @@ import (
 	"slices"
 	"unsafe"
 
-	"github.com/disqo/disqo/server/forward/message"
-	"github.com/disqo/disqo/server/node/survey"
+	"github.com/disqo/disqo/replication/forward/message"
+	"github.com/disqo/disqo/server/config"
+	"github.com/disqo/disqo/server/node/queuequery"
 )
 
 // watch is a list that WATCH has named, with its version at that time. EXEC runs only if that has not changed.
 type watch struct {
 	list    []byte // its full name
-	version survey.Version
+	version queuequery.Version
 }
+
+// watchSet has the lists that a client watches for its next EXEC.
+type watchSet struct {
+	lists []watch
+	names map[string]bool
+	bytes int // the memory of both
+}
+
+// add returns false if the limits of a transaction leave no room for the list. A list that is watched already keeps its earlier version.
+func (ws *watchSet) add(w watch, cfg *config.Config) bool {
+	if ws.names[string(w.list)] {
+		return true
+	}
+	if len(ws.lists) >= cfg.MultiMaxCommands || int64(ws.bytes+len(w.list)) > cfg.MultiMaxBytes {
+		return false
+	}
+	if ws.names == nil {
+		ws.names = map[string]bool{}
+	}
+	ws.lists, ws.names[string(w.list)] = append(ws.lists, w), true
+	ws.bytes += 2 * (len(w.list) + int(unsafe.Sizeof(w)))
+	return true
+}
+
+func (ws *watchSet) clear() { *ws = watchSet{} }
 
 // Watch is the command WATCH.
 func Watch(s *Session, args [][]byte) {
 	watched := make([]watch, len(args)-1)
 	for i, list := range args[1:] {
-		watched[i] = watch{slices.Clone(list), s.Node.Surveys.Version(s.requests.survey, list)}
+		watched[i] = watch{slices.Clone(list), s.Node.Queries.Version(s.attempt.query, list)}
 	}
-	if s.guest != nil {
+	if s.forwarded != nil {
 		s.Reply.Bulk(appendWatches(nil, watched)) // the client's node keeps them
 	} else {
 		s.addWatches(watched)
 	}
 }
 
-// addWatches completes WATCH. A list that is watched already keeps its earlier version.
+// addWatches stores the versions of some lists, and replies to WATCH.
 func (s *Session) addWatches(watched []watch) {
-	if s.watchedNames == nil {
-		s.watchedNames = map[string]bool{}
-	}
 	cfg := s.Config.Get()
 	for _, w := range watched {
-		if s.watchedNames[string(w.list)] {
-			continue
-		}
-		if len(s.watched) >= cfg.MultiMaxCommands || int64(s.watchedBytes+len(w.list)) > cfg.MultiMaxBytes {
+		if !s.watches.add(w, cfg) {
 			s.Errorf("ERR a client can watch at most %d lists (multi-max-commands) with names of %d bytes (multi-max-bytes); send UNWATCH",
 				cfg.MultiMaxCommands, cfg.MultiMaxBytes)
 			return
 		}
-		s.watched, s.watchedNames[string(w.list)] = append(s.watched, w), true
-		s.watchedBytes += 2 * (len(w.list) + int(unsafe.Sizeof(w)))
 	}
 	s.Reply.Status("OK")
 }
 
 // Unwatch is the command UNWATCH.
 func Unwatch(s *Session, _ [][]byte) {
-	s.unwatch()
+	s.watches.clear()
 	s.Reply.Status("OK")
 }
 
-func (s *Session) unwatch() { s.watched, s.watchedNames, s.watchedBytes = nil, nil, 0 }
-
 // hasChanged reports whether a list has changed since WATCH.
 func (s *Session) hasChanged(watched []watch) bool {
-	return slices.ContainsFunc(watched, func(w watch) bool { return s.Node.Surveys.ChangedSince(s.requests.survey, w.list, w.version) })
+	return slices.ContainsFunc(watched, func(w watch) bool { return s.Node.Queries.ChangedSince(s.attempt.query, w.list, w.version) })
 }
 
 func appendWatches(b []byte, watched []watch) []byte {
@@ -72,7 +88,7 @@ func appendWatches(b []byte, watched []watch) []byte {
 
 func readWatches(f *message.Reader) (watched []watch) {
 	for n := f.Number(); n > 0 && !f.Bad; n-- {
-		w := watch{list: append([]byte{}, f.Text()...), version: survey.Version{Source: f.Number()}}
+		w := watch{list: append([]byte{}, f.Text()...), version: queuequery.Version{Source: f.Number()}}
 		w.version.Change, w.version.Digest = f.Number(), f.Number()
 		watched = append(watched, w)
 	}

@@ -140,7 +140,8 @@ func (t *Table) Verify() error {
 		}
 		byEnd, _ := t.byEnd.Get(f)
 		byUntil, _ := t.byUntil.Get(f)
-		if jobs++; t.Find(&f.ID) != f || byEnd != f || byUntil != f {
+		jobs++
+		if t.Find(&f.ID) != f || byEnd != f || byUntil != f {
 			return fmt.Errorf("the finished job %s is not listed", f.ID)
 		}
 	}

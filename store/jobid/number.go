@@ -1,5 +1,7 @@
 package jobid
 
+import "strconv"
+
 // Number is a short name of a job, for clients that cannot handle ids. It is below 2^53, so a float holds it exactly:
 //
 //	the first 4 bits of Hash | Sum 32 | 17 further random bits
@@ -8,6 +10,7 @@ package jobid
 type Number uint64
 
 const (
+	numberBits      = 53
 	numberSumShift  = 17
 	numberHashShift = numberSumShift + 32
 	droppedHashBits = 12
@@ -17,6 +20,15 @@ const (
 func (id *ID) Number() Number {
 	further := id.Rank() >> 32 & (1<<numberSumShift - 1)
 	return Number(uint64(id.Hash()>>droppedHashBits)<<numberHashShift | uint64(id.Sum())<<numberSumShift | further)
+}
+
+// ParseNumber reads a number in decimal.
+func ParseNumber(text []byte) (n Number, ok bool) {
+	if len(text) == 0 || text[0] > '9' { // an id, for which ParseUint would allocate an error
+		return 0, false
+	}
+	value, err := strconv.ParseUint(string(text), 10, numberBits)
+	return Number(value), err == nil
 }
 
 // Sum returns the Sum of the ids with this number.

@@ -1,7 +1,6 @@
 package jobkind
 
-// Signs is what a record or message shows of a job whose kind it does not name. Versions up to 0.4 never name one. Later ones
-// may leave it out if Implied gives the same, which keeps the most common jobs small.
+// Signs is what a record or message of a version up to 0.4 shows of a job's kind. Later versions always name the kind.
 type Signs struct {
 	Endless bool // its TTL
 	Scored  bool // it has a score

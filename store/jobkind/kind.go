@@ -1,5 +1,5 @@
 // Package jobkind says what a job is, and whether the leader serves it. A job gets its kind when it is created, and keeps it in all
-// copies and in the AOF. implied.go has the rule for records and messages that name no kind.
+// copies and in the AOF. implied.go has the rule for records and messages of older versions.
 package jobkind
 
 import "math"
@@ -22,11 +22,17 @@ var names = [numKinds]string{"plain", "plain-at-leader", "element", "member", "t
 // String returns the name of a valid kind.
 func (k Kind) String() string { return names[k] }
 
-// Valid reports whether this version knows the kind.
-func (k Kind) Valid() bool { return k < numKinds }
+// Code returns the three bits by which records and messages name the kind. Older versions have 0 in their place.
+func (k Kind) Code() uint8 { return uint8(k) + 1 }
+
+// OfCode is the reverse of Code. It reports whether the code names a kind that this version knows.
+func OfCode(code uint8) (k Kind, named bool) { return Kind(code - 1), Kind(code-1) < numKinds }
 
 // LeaderServes reports whether such a job gives its queue to the leader.
 func (k Kind) LeaderServes() bool { return k != Plain }
+
+// IsPlain reports whether such a job is from ADDJOB.
+func (k Kind) IsPlain() bool { return k == Plain || k == PlainAtLeader }
 
 // IsPopped reports whether clients take such a job for gone as soon as they have it, as in Redis.
 func (k Kind) IsPopped() bool { return k == Element || k == Member }

@@ -1,8 +1,6 @@
 package named
 
 import (
-	"unsafe"
-
 	"github.com/tidwall/btree"
 )
 
@@ -13,10 +11,10 @@ type entries struct {
 	len  int
 }
 
-type byName = btree.Map[string, unsafe.Pointer]
+type byName = btree.Map[string, any]
 
 //go:noinline
-func (e *entries) get(name string) (v unsafe.Pointer) {
+func (e *entries) get(name string) (v any) {
 	if e.len > 0 {
 		v, _ = e.tree.(*byName).Get(name)
 	}
@@ -24,29 +22,31 @@ func (e *entries) get(name string) (v unsafe.Pointer) {
 }
 
 //go:noinline
-func (e *entries) set(name string, v unsafe.Pointer) (old unsafe.Pointer) {
+func (e *entries) set(name string, v any) (old any) {
 	if e.tree == nil {
 		e.tree = &byName{}
 	}
-	if old, _ = e.tree.(*byName).Set(name, v); old == nil {
+	old, _ = e.tree.(*byName).Set(name, v)
+	if old == nil {
 		e.len++
 	}
 	return old
 }
 
 //go:noinline
-func (e *entries) delete(name string) (old unsafe.Pointer) {
+func (e *entries) delete(name string) (old any) {
 	if e.len == 0 {
 		return nil
 	}
-	if old, _ = e.tree.(*byName).Delete(name); old != nil {
+	old, _ = e.tree.(*byName).Delete(name)
+	if old != nil {
 		e.len--
 	}
 	return old
 }
 
 //go:noinline
-func (e *entries) ascend(from string, yield func(string, unsafe.Pointer) bool) {
+func (e *entries) ascend(from string, yield func(string, any) bool) {
 	if e.len > 0 {
 		e.tree.(*byName).Ascend(from, yield)
 	}
@@ -58,7 +58,7 @@ func (e *entries) Len() int { return e.len }
 // Keys returns all names in order.
 func (e *entries) Keys() []string {
 	names := make([]string, 0, e.len)
-	e.ascend("", func(name string, _ unsafe.Pointer) bool {
+	e.ascend("", func(name string, _ any) bool {
 		names = append(names, name)
 		return true
 	})

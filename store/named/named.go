@@ -1,41 +1,45 @@
 // Package named has tables that can be walked in small steps while they change.
 package named
 
-import "unsafe"
-
 // Table is a table in the order of its names. It may have hundreds of thousands of entries, so whatever concerns all of
 // them goes in steps, with a cursor. The order is the same in each run of a simulation. The zero value is empty.
 type Table[T any] struct{ entries }
 
 // EntryCost is what an entry takes in the tree, in bytes. A node of the tree is half full at worst.
-const EntryCost = 48
+const EntryCost = 64
 
 // Find returns an entry, or nil.
-func (t *Table[T]) Find(name string) *T { return (*T)(t.get(name)) }
+func (t *Table[T]) Find(name string) *T {
+	v, _ := t.get(name).(*T)
+	return v
+}
 
-// Get is Find, and reports whether there is an entry.
+// Get returns the entry with a name, and whether there is one.
 func (t *Table[T]) Get(name string) (*T, bool) { return typed[T](t.get(name)) }
 
 // Set adds an entry, which must not be nil. It returns the one that it has replaced.
-func (t *Table[T]) Set(name string, v *T) (*T, bool) { return typed[T](t.set(name, unsafe.Pointer(v))) }
+func (t *Table[T]) Set(name string, v *T) (*T, bool) { return typed[T](t.set(name, v)) }
 
 // Delete removes an entry, and returns it.
 func (t *Table[T]) Delete(name string) (*T, bool) { return typed[T](t.delete(name)) }
 
-func typed[T any](v unsafe.Pointer) (*T, bool) { return (*T)(v), v != nil }
+func typed[T any](v any) (*T, bool) {
+	entry, ok := v.(*T)
+	return entry, ok
+}
 
 // Ascend calls yield with the entries from a name on, until it returns false. yield must not change the table.
 func (t *Table[T]) Ascend(from string, yield func(string, *T) bool) {
-	t.ascend(from, func(name string, v unsafe.Pointer) bool { return yield(name, (*T)(v)) })
+	t.ascend(from, func(name string, v any) bool { return yield(name, v.(*T)) })
 }
 
-// Scan is Ascend for all entries.
+// Scan calls yield with all entries, in the order of their names.
 func (t *Table[T]) Scan(yield func(string, *T) bool) { t.Ascend("", yield) }
 
 // Min returns the first entry.
 func (t *Table[T]) Min() (name string, v *T, ok bool) {
-	t.ascend("", func(first string, entry unsafe.Pointer) bool {
-		name, v = first, (*T)(entry)
+	t.ascend("", func(first string, entry any) bool {
+		name, v = first, entry.(*T)
 		return false
 	})
 	return name, v, v != nil

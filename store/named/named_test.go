@@ -18,7 +18,8 @@ func TestWalkOfChangingTable(t *testing.T) {
 	var c Cursor
 	calls, steps := 0, 1
 	for ; !table.Step(&c, func(name string, v *int) bool {
-		if calls++; calls%1000 == 0 {
+		calls++
+		if calls%1000 == 0 {
 			return false
 		}
 		visited = append(visited, *v)

@@ -41,7 +41,7 @@ func Of(numbers ...uint16) (s Set) {
 	return s
 }
 
-// ofAny is Of for numbers that may be high.
+// ofAny returns the set of some nodes. It allocates for numbers from setLow on.
 func ofAny(numbers []uint16) (s Set) {
 	var high High
 	for _, n := range numbers {
@@ -85,7 +85,8 @@ func (s Set) Without(n uint16) Set {
 
 // Or returns the nodes that are in s or o.
 func (s Set) Or(o Set) Set {
-	if s.low |= o.low; o.high != nil {
+	s.low |= o.low
+	if o.high != nil {
 		s.high = s.high.or(o.high)
 	}
 	return s
@@ -93,7 +94,8 @@ func (s Set) Or(o Set) Set {
 
 // Minus returns the nodes that are in s and not in o.
 func (s Set) Minus(o Set) Set {
-	if s.low &^= o.low; o.high != nil {
+	s.low &^= o.low
+	if o.high != nil {
 		s.high = s.high.minus(o.high)
 	}
 	return s
@@ -101,7 +103,8 @@ func (s Set) Minus(o Set) Set {
 
 // And returns the nodes that are in s and o.
 func (s Set) And(o Set) Set {
-	if s.low &= o.low; s.high != nil {
+	s.low &= o.low
+	if s.high != nil {
 		s.high = s.high.and(o.high)
 	}
 	return s

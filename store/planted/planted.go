@@ -93,6 +93,14 @@ const (
 	OwnClock             // a node ignores the clocks of its peers
 	StaleBody            // a holder keeps its body when NACK has replaced it
 	StaleHistory         // a holder keeps the history with which its copy began
+	OrphanedLease        // a lease stays when its connection has ended
+	UncountedBackoff     // a job that backs off counts as leased at its new owner
+	DeletingNack         // NACK deletes the job
+	BlindCheck           // CLUSTER CANSTOP ignores the missing copies of jobs
+	HastyLeaver          // a leaving node takes no copies, although the majority needs it
+	EndlessWait          // a producer waits for copies that no node can take
+	HastyTally           // QLEN and QSTAT do not wait for jobs that are between two nodes
+	UnnamedSilence       // an array does not say that a node has not answered
 	numBugs
 )
 
@@ -111,7 +119,8 @@ var names = [numBugs]string{
 	"early pop ack", "no yield", "usurper", "dropped move", "kept misplaced",
 	"unseen lease", "leaked slot", "sleepy limiter", "fast rate", "greedy group", "overtaking", "resend",
 	"uncounted try", "purge on arrival", "purged copies",
-	"own clock", "stale body", "stale history",
+	"own clock", "stale body", "stale history", "orphaned lease", "uncounted back-off", "deleting NACK",
+	"blind check", "hasty leaver", "endless wait", "hasty tally", "unnamed silence",
 }
 
 // String returns the fault in a few words.

@@ -6,7 +6,6 @@ import (
 	"math"
 
 	"github.com/disqo/disqo/store/jobid"
-	"github.com/disqo/disqo/store/jobkind"
 	"github.com/disqo/disqo/store/nodeset"
 	"github.com/disqo/disqo/store/settings"
 	"github.com/disqo/disqo/store/wire"
@@ -39,6 +38,7 @@ func (r *Record) Decode(rec []byte, index nodeset.Index) (err error) {
 		}
 		if r.Queue, err = r.Job.decode(body); err == nil {
 			r.ID = r.Job.ID
+			r.readJobKind(rec)
 		}
 		return err
 	case recState, recStateSet, recStateAttributes:
@@ -83,7 +83,7 @@ func (r *Record) cutHolders(src []byte, index nodeset.Index) (rest []byte, err e
 	if len(src) < 2 {
 		return nil, wire.Corrupt("a record is cut short")
 	}
-	r.Sync = binary.LittleEndian.Uint16(src)
+	r.Sync = binary.LittleEndian.Uint16(src) & syncMax
 	r.Holders, rest, err = wire.CutSet(src[2:], index)
 	return rest, err
 }
@@ -108,6 +108,7 @@ func (r *Record) decodeNote(kind byte, rec, note []byte, index nodeset.Index) (e
 			return wire.Corrupt("the tail of a list in %d bytes", len(note))
 		}
 		r.Tail, r.Queue = note[0], note[1:]
+		r.Phase = min(wire.ListPhase(rec[noteTimeAt]), wire.ListDecided)
 	case noteToken:
 		r.Kind = KindToken
 		if len(rec) != TokenSize {
@@ -135,6 +136,13 @@ func (r *Record) decodeNote(kind byte, rec, note []byte, index nodeset.Index) (e
 			return wire.Corrupt("the place of a job in %d bytes", len(rec))
 		}
 		r.ID, r.Yield = jobid.ID(note), wire.Yield(binary.LittleEndian.Uint64(note[len(jobid.ID{}):]))
+	case noteHeadStart:
+		r.Kind = KindHeadStart
+		if len(rec) < HeadStartSize {
+			return wire.Corrupt("the head start of a job in %d bytes", len(rec))
+		}
+		r.ID = jobid.ID(note)
+		r.HeadStart, r.Imported = wire.SplitHeadStart(int64(binary.LittleEndian.Uint64(note[len(jobid.ID{}):])))
 	case noteFailure:
 		r.Kind = KindFailure
 		if len(rec) < FailureHead {
@@ -154,11 +162,10 @@ func (r *Record) decodeNote(kind byte, rec, note []byte, index nodeset.Index) (e
 		if len(rec) < ScoreSize {
 			return wire.Corrupt("a score of %d bytes", len(rec))
 		}
-		if r.ID, r.Score = jobid.ID(note), math.Float64frombits(binary.LittleEndian.Uint64(note[len(jobid.ID{}):])); math.IsNaN(r.Score) {
+		r.ID, r.Score = jobid.ID(note), math.Float64frombits(binary.LittleEndian.Uint64(note[len(jobid.ID{}):]))
+		if math.IsNaN(r.Score) {
 			return wire.Corrupt("a score that is not a number")
 		}
-	case noteJobKind:
-		err = r.decodeJobKind(note)
 	case noteKey:
 		r.Kind = KindKey
 		if len(note) < len(jobid.ID{}) {
@@ -188,18 +195,6 @@ func (r *Record) decodeNote(kind byte, rec, note []byte, index nodeset.Index) (e
 		r.Kind = KindNote
 	}
 	return err
-}
-
-// decodeJobKind treats the kind of a later version like an unknown note.
-func (r *Record) decodeJobKind(note []byte) error {
-	if len(note) <= len(jobid.ID{}) {
-		return wire.Corrupt("the kind of a job in %d bytes", len(note))
-	}
-	r.Kind = KindNote
-	if k := jobkind.Kind(note[len(jobid.ID{})]); k.Valid() {
-		r.Kind, r.ID, r.JobKind = KindJobKind, jobid.ID(note), k
-	}
-	return nil
 }
 
 // cutKey reads the record of a key after its id. It is empty if the key is free.

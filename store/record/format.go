@@ -66,22 +66,24 @@ type Holders struct {
 	Index nodeset.Index
 }
 
-func (h *Holders) appendTo(dst []byte) []byte {
+// appendTo appends sync and holders. kindCode is 0 except in a put.
+func (h *Holders) appendTo(dst []byte, kindCode uint8) []byte {
+	kind := uint16(kindCode) << syncKindShift
 	if h == nil {
-		return append(dst, 0, 0, 0, 0)
+		return append(binary.LittleEndian.AppendUint16(dst, kind), 0, 0)
 	}
-	return wire.AppendSet(binary.LittleEndian.AppendUint16(dst, h.Sync), h.Nodes, h.Index)
+	return wire.AppendSet(binary.LittleEndian.AppendUint16(dst, kind|min(h.Sync, syncMax)), h.Nodes, h.Index)
 }
 
 // AppendPut appends the record with all of a job. h and a may be nil.
 func AppendPut(dst []byte, flags byte, j *Job, queue string, h *Holders, a *wire.Attributes) []byte {
 	switch {
 	case a != nil:
-		dst = wire.AppendAttributes(h.appendTo(append(dst, recPutAttributes, flags)), a)
+		dst = wire.AppendAttributes(h.appendTo(append(dst, recPutAttributes, flags), j.Kind.Code()), a)
 	case h != nil:
-		dst = h.appendTo(append(dst, recPutSet, flags))
+		dst = h.appendTo(append(dst, recPutSet, flags), j.Kind.Code())
 	default:
-		dst = append(dst, recPut, flags)
+		dst = append(dst, recPut, flags|j.Kind.Code()<<flagsKindShift)
 	}
 	return appendJob(dst, j, queue)
 }
@@ -98,10 +100,10 @@ func AppendState(dst []byte, flags byte, id *jobid.ID, state uint8, nextQueue in
 func ExtendState(dst []byte, h *Holders, a *wire.Attributes) []byte {
 	if a == nil {
 		dst[len(dst)-StateSize] = recStateSet
-		return h.appendTo(dst)
+		return h.appendTo(dst, 0)
 	}
 	dst[len(dst)-StateSize] = recStateAttributes
-	return wire.AppendAttributes(h.appendTo(dst), a)
+	return wire.AppendAttributes(h.appendTo(dst, 0), a)
 }
 
 // AppendDel appends the record that a job is gone.

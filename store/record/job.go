@@ -4,6 +4,7 @@ import (
 	"encoding/binary"
 
 	"github.com/disqo/disqo/store/jobid"
+	"github.com/disqo/disqo/store/jobkind"
 	"github.com/disqo/disqo/store/wire"
 )
 
@@ -17,6 +18,7 @@ type Job struct {
 	Delay, Retry              uint32 // seconds
 	Repl, Nacks, Redeliveries uint16
 	State                     uint8
+	Kind                      jobkind.Kind // see job_kinds.go
 }
 
 // The encoding of a job, little-endian:

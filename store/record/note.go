@@ -6,7 +6,6 @@ import (
 	"math"
 
 	"github.com/disqo/disqo/store/jobid"
-	"github.com/disqo/disqo/store/jobkind"
 	"github.com/disqo/disqo/store/settings"
 	"github.com/disqo/disqo/store/wire"
 )
@@ -20,7 +19,7 @@ import (
 const (
 	noteClock     = 1  // ahead 8 | boot 16 | up 8, see Clock
 	noteSetting   = 2  // see settings.Queue
-	noteList      = 3  // tail 1 | name
+	noteList      = 3  // tail 1 | name; its time is the wire.ListPhase
 	noteToken     = 4  // id 24 | token 8
 	noteKey       = 5  // id 24 | until 8 | nodes: n 2, ids 20 each | queue length 2 | queue | key; only the id if the key is free
 	noteSchedule  = 6  // see settings.Schedule
@@ -33,9 +32,9 @@ const (
 	noteFailure   = 13 // id 24 | wire.Failure
 	noteHistory   = 14 // id 24 | wire.History
 	noteScore     = 15 // id 24 | score 8
-	noteJobKind   = 16 // id 24 | kind 1: of the put before it, unless that implies it
 	noteTie       = 17 // id 24 | token 8 | wire.Tie
 	noteTubePause = 18 // seconds 4 | name: completes the setting before it
+	noteHeadStart = 19 // id 24 | wire.JoinHeadStart 8: of the latest put
 )
 
 // Sizes of notes in bytes, without names.
@@ -47,10 +46,10 @@ const (
 	KeyFixed       = NoteHead + len(jobid.ID{}) + 8 + 2 + 2
 	RevisionSize   = NoteHead + len(jobid.ID{}) + 8
 	YieldSize      = NoteHead + len(jobid.ID{}) + 8
+	HeadStartSize  = NoteHead + len(jobid.ID{}) + 8
 	FailureHead    = NoteHead + len(jobid.ID{})
 	HistorySize    = NoteHead + len(jobid.ID{}) + wire.HistorySize
 	ScoreSize      = NoteHead + len(jobid.ID{}) + 8
-	JobKindSize    = NoteHead + len(jobid.ID{}) + 1
 	TokenSize      = NoteHead + len(jobid.ID{}) + 8
 	TieSize        = TokenSize + wire.TieSize
 )
@@ -72,7 +71,7 @@ const noteTimeAt = 2 + len(jobid.ID{}) + 1
 // notePausedForAt is where version 0.4 has the length of a pause-tube in the note of a setting: in the place of the counts of a state.
 const notePausedForAt = noteTimeAt + 8
 
-// appendTimedNote is appendNote for a note with a time, in milliseconds.
+// appendTimedNote appends the head of a note with a time, in milliseconds.
 func appendTimedNote(dst []byte, hash uint16, kind byte, at int64) []byte {
 	dst = appendNote(dst, hash, kind)
 	binary.LittleEndian.PutUint64(dst[len(dst)-NoteHead+noteTimeAt:], uint64(at))
@@ -117,8 +116,8 @@ func AppendTubePause(dst []byte, q *settings.Queue) []byte {
 }
 
 // AppendList appends the note that says where the tail of a list is.
-func AppendList(dst []byte, name string, tail uint8) []byte {
-	return append(append(appendNote(dst, jobid.Hash16([]byte(name)), noteList), tail), name...)
+func AppendList(dst []byte, name string, tail uint8, phase wire.ListPhase) []byte {
+	return append(append(appendTimedNote(dst, jobid.Hash16([]byte(name)), noteList, int64(phase)), tail), name...)
 }
 
 // AppendExpiry appends the note that says when a list expires. stamp is when that was set, and becomes the time of the note.
@@ -147,6 +146,11 @@ func AppendYield(dst []byte, id *jobid.ID, y wire.Yield) []byte {
 	return binary.LittleEndian.AppendUint64(append(appendNote(dst, id.Hash(), noteYield), id[:]...), uint64(y))
 }
 
+// AppendHeadStart appends the note that says how many nanoseconds after its creation time a job was added. See wire.JoinHeadStart.
+func AppendHeadStart(dst []byte, id *jobid.ID, ns int64) []byte {
+	return binary.LittleEndian.AppendUint64(append(appendNote(dst, id.Hash(), noteHeadStart), id[:]...), uint64(ns))
+}
+
 // AppendFailure appends the note with the last failure of a job.
 func AppendFailure(dst []byte, id *jobid.ID, f *wire.Failure) []byte {
 	return f.Append(append(appendNote(dst, id.Hash(), noteFailure), id[:]...))
@@ -160,11 +164,6 @@ func AppendHistory(dst []byte, id *jobid.ID, h *wire.History) []byte {
 // AppendScore appends the note that makes a job a member of a sorted set.
 func AppendScore(dst []byte, id *jobid.ID, score float64) []byte {
 	return binary.LittleEndian.AppendUint64(append(appendNote(dst, id.Hash(), noteScore), id[:]...), math.Float64bits(score))
-}
-
-// AppendJobKind appends the note with the kind of a job.
-func AppendJobKind(dst []byte, id *jobid.ID, k jobkind.Kind) []byte {
-	return append(append(appendNote(dst, id.Hash(), noteJobKind), id[:]...), byte(k))
 }
 
 // AppendKey appends the note with the key of a job. added becomes the time of the note.

@@ -4,7 +4,6 @@ import (
 	"encoding/binary"
 
 	"github.com/disqo/disqo/store/jobid"
-	"github.com/disqo/disqo/store/jobkind"
 	"github.com/disqo/disqo/store/nodeset"
 	"github.com/disqo/disqo/store/settings"
 	"github.com/disqo/disqo/store/wire"
@@ -25,10 +24,10 @@ const (
 	KindToken     = "token"      // the latest token of a job
 	KindRevision  = "revision"   // NACK has changed the body or the TTL of a job
 	KindYield     = "yield"      // NACK has moved a job back in its queue
+	KindHeadStart = "head-start" // a job with a TTL was placed in front of older ones, or a job was imported
 	KindFailure   = "failure"    // the last failure of a job
 	KindHistory   = "history"    // what has happened to a tracked job
 	KindScore     = "score"      // of a member of a sorted set
-	KindJobKind   = "kind"       // what a job is
 	KindKey       = "key"        // the key of a unique job
 	KindSchedule  = "schedule"   // a schedule, or that it was deleted
 	KindFinished  = "finished"   // a job that has ended and is kept, or that it is kept no more
@@ -51,19 +50,23 @@ type Record struct {
 	Holders    nodeset.Set
 	Attributes *wire.Attributes
 
-	Pause     uint8  // of a queue
-	Tail      uint8  // of a list
-	Low, High uint16 // of a flush
+	JobKindImplied bool // an older version wrote the put, so the notes after it may correct Job.Kind
+
+	Pause     uint8          // of a queue
+	Tail      uint8          // of a list
+	Phase     wire.ListPhase // of a list
+	Low, High uint16         // of a flush
 	Clock     Clock
 	Entry     settings.Entry // of a setting, pause-tube, schedule or rules
 	Token     int64
 	Tie       wire.Tie
 	Revision  uint64
 	Yield     wire.Yield
+	HeadStart int64 // nanoseconds
+	Imported  bool  // the head start ends at an import
 	Failure   *wire.Failure
 	History   *wire.History
 	Score     float64
-	JobKind   jobkind.Kind
 	Key       string         // "": it is free
 	Finished  *wire.Finished // nil: it was dropped
 	Bodiless  bool           // an earlier record has the body of the finished job
@@ -71,7 +74,7 @@ type Record struct {
 	Time      int64          // of the note of a setting, key or expiry; 0: version 0.2 wrote it
 }
 
-// Parse is Decode for tools, which do not number nodes.
+// Parse decodes a record for tools, which do not number nodes.
 func Parse(rec []byte) (r Record, err error) {
 	err = r.Decode(rec, &nodeset.List{})
 	return r, err

@@ -25,7 +25,8 @@ func (t *Thinning) Keeps(rec []byte, knows func(*jobid.ID) bool) bool {
 	_, gone := t.gone[*id]
 	switch rec[0] {
 	case recPut, recPutSet, recPutAttributes:
-		if gone = (gone || rec[1]&First != 0) && !knows(id); !gone {
+		gone = (gone || rec[1]&First != 0) && !knows(id)
+		if !gone {
 			delete(t.gone, *id)
 		} else if len(t.gone) < thinningJobs {
 			if t.gone == nil {
@@ -41,5 +42,5 @@ func (t *Thinning) Keeps(rec []byte, knows func(*jobid.ID) bool) bool {
 
 // followsJob reports whether notes of a kind begin with the id of a job, and mean nothing without it.
 func followsJob(kind byte) bool {
-	return kind == noteFailure || kind == noteHistory || kind == noteScore || kind == noteJobKind
+	return kind == noteFailure || kind == noteHistory || kind == noteScore || kind == noteHeadStart
 }

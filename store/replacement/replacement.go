@@ -1,5 +1,5 @@
 // Package replacement counts the additions of a command that are not safe yet, and keeps the removals that wait for them. These may be
-// in several shards, so this is the one state that shards share. store/protocol_replacement.go says what it is for.
+// in several shards, so this is the one state that shards share. protocol/replacement.go says what it is for.
 package replacement
 
 import (
@@ -34,6 +34,9 @@ func (r *Replacement) Await() { r.unsafe.Add(1) }
 // NoteSafe is called once for each Await, and reports whether the Replacement is safe now.
 func (r *Replacement) NoteSafe() (safe bool) { return r.unsafe.Add(-1) == 0 }
 
+// LacksCopies reports whether an addition so far is not safe yet. It must not be called after Close.
+func (r *Replacement) LacksCopies() bool { return r.unsafe.Load() > 1 }
+
 // Withhold notes a removal. It must not be called after Close.
 func (r *Replacement) Withhold(id jobid.ID) { r.removed = append(r.removed, id) }
 
@@ -57,7 +60,8 @@ func (r *Replacement) skipRelays() {
 	todo, waits := r.earlier, map[*Replacement]int64{}
 	for r.earlier = nil; len(todo) > 0; todo = todo[1:] {
 		e := todo[0]
-		if waits[e]++; waits[e] == 1 {
+		waits[e]++
+		if waits[e] == 1 {
 			r.earlier = append(r.earlier, e)
 		} else {
 			e.unsafe.Add(-1) // it needs to wait only once

@@ -155,7 +155,8 @@ func ParseQueue(src []byte) (Entry, error) {
 		return nil, wire.Corrupt("a queue was paused at %d", q.PausedAt)
 	}
 	for class := range q.Purged {
-		if q.Purged[class] = int64(binary.LittleEndian.Uint64(src[9+8*class:])); !wire.ValidTime(q.Purged[class]) {
+		q.Purged[class] = int64(binary.LittleEndian.Uint64(src[9+8*class:]))
+		if !wire.ValidTime(q.Purged[class]) {
 			return nil, wire.Corrupt("a queue is purged until %d", q.Purged[class])
 		}
 	}

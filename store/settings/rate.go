@@ -92,7 +92,8 @@ func ParseRateUse(src []byte) (Entry, error) {
 	}
 	u := &RateUse{Queue: string(src[rateUseFixed:])}
 	for i, ms := range [...]*int64{&u.At, &u.Next, &u.Until} {
-		if *ms = int64(binary.LittleEndian.Uint64(src[8*i:])); !wire.ValidTime(*ms) {
+		*ms = int64(binary.LittleEndian.Uint64(src[8*i:]))
+		if !wire.ValidTime(*ms) {
 			return nil, wire.Corrupt("the use of a rate with the time %d", *ms)
 		}
 	}

@@ -8,7 +8,7 @@ import (
 	"github.com/disqo/disqo/store/wire"
 )
 
-// Rules has the settings of the queues that match a pattern. Package server/rules knows what its name and its text mean.
+// Rules has the settings of the queues that match a pattern. Package server/config/rules knows what its name and its text mean.
 type Rules struct {
 	Name string
 	Text string // "": it was deleted
@@ -72,7 +72,7 @@ func (r *Rules) AppendRecord(dst []byte) []byte {
 // RecordSize implements Entry.
 func (r *Rules) RecordSize() int { return rulesFixed + len(r.Name) + len(r.Text) }
 
-// Cost implements Entry. It includes what package server/rules keeps.
+// Cost implements Entry. It includes what package server/config/rules keeps.
 func (r *Rules) Cost() int64 {
 	cost := rowCost + 48 + memory.StringCost(len(r.Name))
 	if !r.Ended() {

@@ -8,7 +8,7 @@ import (
 	"github.com/disqo/disqo/store/wire"
 )
 
-// Schedule adds jobs at certain times. Package server/schedule knows what its text means, and runs it.
+// Schedule adds jobs at certain times. Package server/node/schedule knows what its text means, and runs it.
 type Schedule struct {
 	Name string
 	Text string // "": it was deleted
@@ -41,7 +41,8 @@ func (s *Schedule) Merge(other Entry) (Entry, bool) {
 		return s, false
 	}
 	merged := *o
-	if merged.Name = s.Name; o.Text == s.Text {
+	merged.Name = s.Name
+	if o.Text == s.Text {
 		merged.Text = s.Text // others share the memory of these strings
 	}
 	return &merged, true
@@ -83,7 +84,7 @@ func (s *Schedule) AppendRecord(dst []byte) []byte {
 // RecordSize implements Entry.
 func (s *Schedule) RecordSize() int { return scheduleFixed + len(s.Name) + len(s.Text) }
 
-// Cost implements Entry. It includes what package server/schedule needs to run the schedule.
+// Cost implements Entry. It includes what package server/node/schedule needs to run the schedule.
 func (s *Schedule) Cost() int64 {
 	if s.Ended() {
 		return rowCost + 64 + memory.StringCost(len(s.Name))

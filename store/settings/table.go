@@ -97,7 +97,7 @@ func (t *Table) All(yield func(*Row) bool) {
 	}
 }
 
-// Of is All for one kind.
+// Of iterates over the rows of one kind, in the order of their names.
 func (t *Table) Of(kind Kind) iter.Seq[*Row] {
 	return func(yield func(*Row) bool) {
 		t.rows[kind].Scan(func(_ string, row *Row) bool { return yield(row) })

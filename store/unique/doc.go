@@ -4,6 +4,6 @@
 // While a queue has a job with a key, no other job with that key is added to it. With FOR, the key stays taken for a time
 // after the job was added, even if the job is done by then.
 //
-// Read table.go first, then answers.go. The package knows jobs only by their ids. Package store says when a job ends, writes
-// the records (table_keys.go), and asks the other nodes (protocol_key_claims.go).
+// Read table.go first, then answers.go. The package knows jobs only by their ids. The store says when a job ends, writes
+// the records (table/keys.go), and asks the other nodes (protocol/key_claims.go).
 package unique

@@ -7,7 +7,8 @@ func (k *Table) Verify(present func(segment uint32) bool) error {
 	named, over, listed := 0, 0, 0
 	for name, o := range k.byName {
 		for ; o != nil; o = o.next {
-			if named++; o.Name != name || k.byID[o.ID] != o {
+			named++
+			if o.Name != name || k.byID[o.ID] != o {
 				return fmt.Errorf("job %s is listed with the key %q", o.ID, name)
 			}
 		}

@@ -19,10 +19,13 @@ type SetAck struct {
 	Deleted bool        // the job was deleted or moved, not done
 	FreeKey bool        // its key is free at once, whatever FOR says
 	End     *End        // nil: the job has neither KEEP nor a result, or the sender does not know
+	Cutoff  Cutoff
 }
 
-func (m *SetAck) pack() packet {
-	return packet{kind: KindSetAck, id: m.ID, holders: m.Holders, end: m.End, flags: bit(m.Deleted, endDeleted) | bit(m.FreeKey, endFreeKey)}
+func (m *SetAck) pack() (p packet) {
+	p = packet{kind: KindSetAck, id: m.ID, holders: m.Holders, end: m.End, flags: bit(m.Deleted, endDeleted) | bit(m.FreeKey, endFreeKey)}
+	p.setCutoff(m.Cutoff)
+	return p
 }
 
 // OrphanAck passes on the acknowledgement of a job that the sender does not know. The answer is GotAck.
@@ -32,10 +35,13 @@ type OrphanAck struct {
 	Deleted bool
 	Keep    bool // the sender is stopping: a receiver that does not know the job keeps the acknowledgement
 	End     *End // as in SetAck
+	Cutoff  Cutoff
 }
 
-func (m *OrphanAck) pack() packet {
-	return packet{kind: KindSetAck, id: m.ID, stamp: m.Token, end: m.End, flags: bit(m.Deleted, endDeleted) | bit(m.Keep, endKeep)}
+func (m *OrphanAck) pack() (p packet) {
+	p = packet{kind: KindSetAck, id: m.ID, stamp: m.Token, end: m.End, flags: bit(m.Deleted, endDeleted) | bit(m.Keep, endKeep)}
+	p.setCutoff(m.Cutoff)
+	return p
 }
 
 // GotAck confirms that the sender has the acknowledgement in its AOF, or does not know the job.
@@ -55,10 +61,13 @@ type DelJob struct {
 	ID      jobid.ID
 	Deleted bool // as in SetAck
 	FreeKey bool
+	Cutoff  Cutoff
 }
 
-func (m *DelJob) pack() packet {
-	return packet{kind: KindDelJob, id: m.ID, flags: bit(m.Deleted, endDeleted) | bit(m.FreeKey, endFreeKey)}
+func (m *DelJob) pack() (p packet) {
+	p = packet{kind: KindDelJob, id: m.ID, flags: bit(m.Deleted, endDeleted) | bit(m.FreeKey, endFreeKey)}
+	p.setCutoff(m.Cutoff)
+	return p
 }
 
 // Watch asks how a job ends. The receiver answers Ended at once, and again when the job ends there.

@@ -74,11 +74,12 @@ type Target struct {
 	HasCopy bool // the client's node is a holder
 }
 
-// Order is the question.
-type Order struct {
-	Round uint64 // the answer repeats it; 0: the order is for the client's own node
+// Request is the question.
+type Request struct {
+	Round uint64 // the answer repeats it; 0: the request is for the client's own node
 	Command
 	TakeOver bool // no node owns the jobs, so the receiver does from now on
+	Describe bool // the answer shall have Details
 	Jobs     []Target
 }
 
@@ -92,8 +93,8 @@ const (
 	Owner                    // it has run the command
 )
 
-// Receipt is what a node says about one Target.
-type Receipt struct {
+// Result is what a node says about one Target.
+type Result struct {
 	Role   Claimant
 	Value  uint32 // of an owner: 1 if the job has changed, or the lease of WORKING
 	Lapsed bool   // see Target
@@ -106,16 +107,35 @@ type Receipt struct {
 	Unfit      bool   // it leaves the cluster, is short of memory, or lacks the latest body
 }
 
-// Receipts is the answer to an Order.
-type Receipts struct {
+// Results is the answer to a Request.
+type Results struct {
 	Round uint64
-	Jobs  []Receipt // in the order of the question; those from an error on are missing
-	Error string    // the reply for the client
+	Jobs  []Result // in the order of the question; those from an error on are missing
+	Error string   // the reply for the client
+
+	// Details has one element for each job of a request with Describe, also after an error. Version 0.4 sends none.
+	Details []Detail
+}
+
+// Detail is what a node can tell those who only read about a job.
+type Detail struct {
+	Known bool // the node knows Queue, if only because the job's key is still taken
+	Queue string
+
+	Shown  bool   // the node can show the job; otherwise the fields below are zero
+	Size   uint32 // of the job's texts, in bytes
+	Reason []byte
+	Unfit  bool // the node leaves the cluster, or is short of memory
+
+	// The fields of a store.ReplicaStatus.
+	State              uint8
+	Own, Serves        bool
+	Generation, Number uint32
 }
 
 // Append appends the encoding: 1 | round 8 | op 1 | flags 1 | delay 8 | priority 4 | text, with length 4 | jobs 4, each with
-// id 24 | token 8 | seq 1 | flags 1. Then follow TTL 4 | flags 1 | body and worker, each with length 4.
-func (m *Order) Append(dst []byte) []byte {
+// id 24 | token 8 | seq 1 | flags 1. Then follow TTL 4 | flags 1 | body and worker, each with length 4 | flags 1, unless they are 0.
+func (m *Request) Append(dst []byte) []byte {
 	dst = append(le.AppendUint64(append(dst, commandQuestion), m.Round), byte(m.Op), flagsOf(m.TakeOver, m.Free, m.Group, m.Text != nil, m.Failed, m.Yield, m.Crashed, m.Undone))
 	dst = appendSized(le.AppendUint32(le.AppendUint64(dst, uint64(m.Delay)), m.Priority), m.Text)
 	dst = le.AppendUint32(dst, uint32(len(m.Jobs)))
@@ -123,28 +143,41 @@ func (m *Order) Append(dst []byte) []byte {
 		t := &m.Jobs[i]
 		dst = append(le.AppendUint64(append(dst, t.ID[:]...), uint64(t.Token)), t.Seq, flagsOf(t.HasSeq, t.Lapsed, t.HasCopy))
 	}
-	return appendSized(appendSized(append(le.AppendUint32(dst, m.TTL), flagsOf(m.Body != nil)), m.Body), []byte(m.Worker))
+	dst = appendSized(appendSized(append(le.AppendUint32(dst, m.TTL), flagsOf(m.Body != nil)), m.Body), []byte(m.Worker))
+	if m.Describe {
+		dst = append(dst, flagsOf(m.Describe))
+	}
+	return dst
 }
 
 // Append appends the encoding: 2 | round 8 | error, with length 4 | jobs 4, each with role 1 | flags 1 | value 4 | generation 4 | number 4.
-func (m *Receipts) Append(dst []byte) []byte {
+// If there are any, details 4 follow, each with flags 1 | state 1 | generation 4 | number 4 | size 4 | queue and reason, each with length 4.
+func (m *Results) Append(dst []byte) []byte {
 	dst = appendSized(le.AppendUint64(append(dst, commandAnswer), m.Round), []byte(m.Error))
 	dst = le.AppendUint32(dst, uint32(len(m.Jobs)))
 	for _, r := range m.Jobs {
 		dst = le.AppendUint32(append(dst, byte(r.Role), flagsOf(r.Lapsed, r.Serves, r.Expects, r.Unfit)), r.Value)
 		dst = le.AppendUint32(le.AppendUint32(dst, r.Generation), r.Number)
 	}
+	if len(m.Details) > 0 {
+		dst = le.AppendUint32(dst, uint32(len(m.Details)))
+	}
+	for _, d := range m.Details {
+		dst = append(dst, flagsOf(d.Known, d.Shown, d.Unfit, d.Own, d.Serves), d.State)
+		dst = le.AppendUint32(le.AppendUint32(le.AppendUint32(dst, d.Generation), d.Number), d.Size)
+		dst = appendSized(appendSized(dst, []byte(d.Queue)), d.Reason)
+	}
 	return dst
 }
 
 // DecodeCommand returns the question or the answer in a COMMAND.
-func DecodeCommand(b []byte) (question *Order, answer *Receipts, err error) {
+func DecodeCommand(b []byte) (question *Request, answer *Results, err error) {
 	r := reader{rest: b}
 	switch r.uint8() {
 	case commandQuestion:
-		question = r.order()
+		question = r.request()
 	case commandAnswer:
-		answer = r.receipts()
+		answer = r.results()
 	default:
 		r.fail(errors.New("neither a question nor an answer"))
 	}
@@ -157,8 +190,8 @@ func DecodeCommand(b []byte) (question *Order, answer *Receipts, err error) {
 // maxDelay is the longest DELAY of NACK, in seconds.
 const maxDelay = 1<<32 - 1
 
-func (r *reader) order() *Order {
-	m, hasText := &Order{Round: r.uint64()}, false
+func (r *reader) request() *Request {
+	m, hasText := &Request{Round: r.uint64()}, false
 	m.Op = Op(r.uint8())
 	r.unpackFlags(&m.TakeOver, &m.Free, &m.Group, &hasText, &m.Failed, &m.Yield, &m.Crashed, &m.Undone)
 	m.Delay, m.Priority = int64(r.uint64()), r.uint32()
@@ -177,19 +210,33 @@ func (r *reader) order() *Order {
 		m.Body = append([]byte{}, body...)
 	}
 	m.Worker = r.worker()
+	if len(r.rest) > 0 {
+		r.unpackFlags(&m.Describe)
+	}
 	if m.Op >= numOps || m.Delay > maxDelay || len(m.Text) > MaxResult {
 		r.fail(errors.New("an unknown operation, or a value beyond its limit"))
 	}
 	return m
 }
 
-func (r *reader) receipts() *Receipts {
-	m := &Receipts{Round: r.uint64(), Error: string(r.bytes(r.uint32()))}
+func (r *reader) results() *Results {
+	m := &Results{Round: r.uint64(), Error: string(r.bytes(r.uint32()))}
 	for n := r.uint32(); n > 0 && r.err == nil; n-- {
-		job := Receipt{Role: Claimant(r.uint8())}
+		job := Result{Role: Claimant(r.uint8())}
 		r.unpackFlags(&job.Lapsed, &job.Serves, &job.Expects, &job.Unfit)
 		job.Value, job.Generation, job.Number = r.uint32(), r.uint32(), r.uint32()
 		m.Jobs = append(m.Jobs, job)
+	}
+	if len(r.rest) == 0 {
+		return m
+	}
+	for n := r.uint32(); n > 0 && r.err == nil; n-- {
+		var d Detail
+		r.unpackFlags(&d.Known, &d.Shown, &d.Unfit, &d.Own, &d.Serves)
+		d.State, d.Generation, d.Number, d.Size = r.uint8(), r.uint32(), r.uint32(), r.uint32()
+		d.Queue = string(r.bytes(r.uint32()))
+		d.Reason = append(d.Reason, r.bytes(r.uint32())...)
+		m.Details = append(m.Details, d)
 	}
 	return m
 }

@@ -1,6 +1,7 @@
 package wire
 
 import (
+	"bytes"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -9,26 +10,26 @@ import (
 )
 
 var (
-	someOrder = &Order{Round: 4, TakeOver: true, Command: Command{Op: OpNack, Delay: -1, Group: true, Priority: 5, Text: []byte{}, Body: []byte{}, TTL: 12},
+	someOrder = &Request{Round: 4, TakeOver: true, Command: Command{Op: OpNack, Delay: -1, Group: true, Priority: 5, Text: []byte{}, Body: []byte{}, TTL: 12},
 		Jobs: []Target{{ID: jobid.ID{1}, Token: 6}, {ID: jobid.ID{2}, Seq: 7, HasSeq: true, Lapsed: true, HasCopy: true}}}
-	someReceipts = &Receipts{Round: 8, Error: "ERR no",
-		Jobs: []Receipt{{Role: Owner, Value: 9}, {Role: Holder, Generation: 10, Number: 11, Serves: true, Expects: true, Unfit: true}, {Lapsed: true}}}
+	someResults = &Results{Round: 8, Error: "ERR no",
+		Jobs: []Result{{Role: Owner, Value: 9}, {Role: Holder, Generation: 10, Number: 11, Serves: true, Expects: true, Unfit: true}, {Lapsed: true}}}
 )
 
 func TestCommandArrivesAsSent(t *testing.T) {
 	t.Parallel()
-	question, _, err := DecodeCommand(append(someOrder.Append(nil), "of a later version"...))
+	question, _, err := DecodeCommand(append(someOrder.Append(nil), "\x00of a later version"...))
 	require.NoError(t, err)
 	require.Equal(t, someOrder, question)
-	_, answer, err := DecodeCommand(someReceipts.Append(nil))
+	_, answer, err := DecodeCommand(someResults.Append(nil))
 	require.NoError(t, err)
-	require.Equal(t, someReceipts, answer)
+	require.Equal(t, someResults, answer)
 }
 
 func TestInvalidCommand(t *testing.T) {
 	t.Parallel()
-	invalid := [][]byte{(&Order{Command: Command{Op: numOps}}).Append(nil), (&Order{Command: Command{Delay: maxDelay + 1}}).Append(nil)}
-	for _, data := range [][]byte{someOrder.Append(nil), someReceipts.Append(nil)} {
+	invalid := [][]byte{(&Request{Command: Command{Op: numOps}}).Append(nil), (&Request{Command: Command{Delay: maxDelay + 1}}).Append(nil)}
+	for _, data := range [][]byte{someOrder.Append(nil), someResults.Append(nil)} {
 		for size := range data {
 			invalid = append(invalid, data[:size])
 		}
@@ -37,4 +38,20 @@ func TestInvalidCommand(t *testing.T) {
 		_, _, err := DecodeCommand(data)
 		require.ErrorIs(t, err, ErrCorrupt)
 	}
+}
+
+// Version 0.4 ignores what follows the fields that it knows.
+func TestDetailsComeLast(t *testing.T) {
+	t.Parallel()
+	request, results := *someOrder, *someResults
+	request.Describe = true
+	results.Details = []Detail{{}, {Known: true, Queue: "q", Shown: true, Size: 1, Reason: []byte("why"), State: 2, Own: true, Generation: 3, Number: 4}}
+	require.True(t, bytes.HasPrefix(request.Append(nil), someOrder.Append(nil)))
+	require.True(t, bytes.HasPrefix(results.Append(nil), someResults.Append(nil)))
+	question, _, err := DecodeCommand(request.Append(nil))
+	require.NoError(t, err)
+	require.Equal(t, &request, question)
+	_, answer, err := DecodeCommand(results.Append(nil))
+	require.NoError(t, err)
+	require.Equal(t, &results, answer)
 }

@@ -21,6 +21,8 @@ type Job struct {
 	Expiring  bool  // its list has an expiry time; see List
 
 	Kind        jobkind.Kind // only Copy and Moved carry it
+	HeadStart   int64        // they and Finished carry it; nanoseconds from Created to when a job that expires was added
+	Imported    bool         // an import has added the job, at the end of HeadStart; then an endless job has one too
 	DefaultRepl bool         // its producer has named no number of copies, so Repl grows with the default
 }
 
@@ -51,9 +53,13 @@ type Copy struct {
 	Number     uint32 // of the latest announcement that the sender knows; see Location
 	Leased     bool   // a consumer may have the job
 	ForLeader  bool   // the receiver leads, and needs the job for a list
+	Reserve    bool   // only in ReplJob: the job continues accepted work, so a full node takes it too; version 0.4 ignores this
 
 	// WithoutBody says that the receiver probably holds the job. If not, it answers NeedBody.
 	WithoutBody bool
+
+	// Failure has the crashes of the job until LastFailure arrives; nil: there were none. It must have no texts, and needs Attributes.
+	Failure *Failure
 }
 
 const (
@@ -65,11 +71,13 @@ const (
 func (c *Copy) packAs(kind Kind) packet {
 	p := c.Job.packAs(kind, c.ID, c.Holders)
 	p.counts, p.attributes, p.text, p.textLeft, p.number = c.Counts, c.Attributes, c.Key, c.KeyLeft, c.Number
+	p.failure = c.Failure
 	p.flags |= bit(c.Leased, copyLeased) | bit(c.ForLeader, copyForLeader) | bit(c.WithoutBody, copyWithoutBody)
 	if c.Attributes != nil && len(c.Attributes.Group) > 0 {
 		p.parts, p.name = p.parts|partName, c.Attributes.Group
 	}
 	p.nameJobKind()
+	p.packHeadStart()
 	return p
 }
 
@@ -77,13 +85,20 @@ func (p *packet) copy() Copy {
 	return Copy{
 		ID: p.id, Job: *p.jobWithKind(), Counts: p.counts, Attributes: p.attributes, Key: p.text, KeyLeft: p.textLeft, Holders: p.holders,
 		Number: p.number, Leased: p.has(copyLeased), ForLeader: p.has(copyForLeader), WithoutBody: p.has(copyWithoutBody),
+		Failure: p.failure, Reserve: p.has(replJobReserve) && p.kind == KindReplJob,
 	}
 }
 
 // ReplJob asks the receiver to hold a copy. The answer is GotJob, or Dropped if it has no space.
 type ReplJob struct{ Copy }
 
-func (m *ReplJob) pack() packet { return m.packAs(KindReplJob) }
+const replJobReserve = 1 << 4
+
+func (m *ReplJob) pack() (p packet) {
+	p = m.packAs(KindReplJob)
+	p.flags |= bit(m.Reserve, replJobReserve)
+	return p
+}
 
 // YourJob hands a queued job over to the receiver. It answers Refused if it does not queue the job. It answers GotJob
 // only for an at-most-once job, or an unasked one.
@@ -161,7 +176,13 @@ type Holders struct {
 func (m *Holders) pack() packet { return packet{kind: KindHolders, id: m.ID, holders: m.Holders} }
 
 // CheckCopy says that the sender holds the job, and asks whether the receiver does. Only "no" is answered, by Dropped.
-type CheckCopy struct{ ID jobid.ID }
+type CheckCopy struct {
+	ID jobid.ID
+
+	// Only an imported job has these times, in milliseconds of the cluster's time. They are in the name, which version 0.4 ignores.
+	ImportedAt int64
+	Expires    int64 // 0: never
+}
 
 // DoubtCopies is a CheckCopy that also asks the receiver to check the copies of some nodes.
 type DoubtCopies struct {
@@ -175,7 +196,22 @@ const (
 )
 
 func (m *CheckCopy) pack() packet {
-	return packet{kind: KindHolders, id: m.ID, holders: nodeset.Of(nodeset.Self), flags: holdersCheck}
+	p := packet{kind: KindHolders, id: m.ID, holders: nodeset.Of(nodeset.Self), flags: holdersCheck}
+	if m.ImportedAt != 0 {
+		p.parts, p.name = partName, le.AppendUint64(le.AppendUint64(nil, uint64(m.ImportedAt)), uint64(m.Expires))
+	}
+	return p
+}
+
+func (p *packet) checkCopy() *CheckCopy {
+	m := &CheckCopy{ID: p.id}
+	if len(p.name) >= 16 {
+		r := reader{rest: p.name}
+		if at, expires := r.time(), r.time(); r.err == nil && at > 0 && at < importedBit/1_000_000 {
+			m.ImportedAt, m.Expires = at, expires
+		}
+	}
+	return m
 }
 
 func (m *DoubtCopies) pack() packet {
@@ -213,11 +249,14 @@ type Moved struct {
 	ID, OldID jobid.ID
 	Job       Job // without the body, which the holders have
 	Holders   nodeset.Set
+	Cutoff    Cutoff // for the old id
 }
 
 func (m *Moved) pack() packet {
 	p := m.Job.packAs(KindMoved, m.ID, m.Holders)
 	p.otherID = m.OldID
+	p.setCutoff(m.Cutoff)
 	p.nameJobKind()
+	p.packHeadStart()
 	return p
 }

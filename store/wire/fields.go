@@ -28,7 +28,8 @@ func CutSet(src []byte, index nodeset.Index) (s nodeset.Set, rest []byte, err er
 		return s, nil, Corrupt("a set of nodes is cut short")
 	}
 	n := int(le.Uint16(src))
-	if src = src[2:]; n > MaxNodes || len(src) < n*len(nodeset.ID{}) {
+	src = src[2:]
+	if n > MaxNodes || len(src) < n*len(nodeset.ID{}) {
 		return s, nil, Corrupt("%d nodes in %d bytes", n, len(src))
 	}
 	numbers := make([]uint16, 0, 8)
@@ -92,7 +93,7 @@ const (
 	encodedWaitsElsewhere = 1 << 1
 	encodedRestsGroup     = 1 << 2
 	encodedLeaseCounted   = 1 << 3
-	encodedAnnex          = 1 << 4 // only in packets; see annex.go
+	encodedTrailer        = 1 << 4 // only in packets; see trailer.go
 
 	attributeFlagsAt = 4*4 + 3*2
 )
@@ -106,7 +107,7 @@ func AppendAttributes(dst []byte, a *Attributes) []byte {
 		dst = le.AppendUint16(dst, n)
 	}
 	dst = append(dst, bit(a.BackingOff, encodedBackingOff)|bit(a.WaitsElsewhere, encodedWaitsElsewhere)|bit(a.RestsGroup, encodedRestsGroup)|
-		bit(a.LeaseCounted, encodedLeaseCounted)|bit(a.hasAnnex(), encodedAnnex))
+		bit(a.LeaseCounted, encodedLeaseCounted)|bit(a.hasTrailer(), encodedTrailer))
 	if a.WithoutReason {
 		return le.AppendUint16(dst, noReason)
 	}
@@ -159,7 +160,8 @@ func (a *Attributes) ReadExtension(src []byte) error {
 	if len(src) < ExtensionSize {
 		return nil
 	}
-	if a.Keep, a.DiedAt = le.Uint32(src), int64(le.Uint64(src[4:])); !ValidTime(a.DiedAt) {
+	a.Keep, a.DiedAt = le.Uint32(src), int64(le.Uint64(src[4:]))
+	if !ValidTime(a.DiedAt) {
 		return Corrupt("a job that died at %d", a.DiedAt)
 	}
 	return nil

@@ -105,7 +105,7 @@ var errNoEnd = errors.New("it does not say how the job ended")
 // Finished asks the receiver to keep a job that has ended. It has no answer. The AOF has the same encoding.
 type Finished struct {
 	ID         jobid.ID
-	Job        Job // without deadlines
+	Job        Job // without deadlines, so an endless job may have a HeadStart too
 	Counts     Counts
 	Attributes *Attributes
 	Key        string
@@ -113,13 +113,17 @@ type Finished struct {
 	End        End
 }
 
+// Added returns when the job was added to its queue, in nanoseconds. That is after Created if it was placed in front of older jobs.
+func (m *Finished) Added() int64 { return m.Job.Created + m.Job.HeadStart }
+
 func (m *Finished) pack() packet {
 	return packet{
 		kind: KindFinished, id: m.ID, job: &m.Job, counts: m.Counts, attributes: m.Attributes, name: []byte(m.Key), holders: m.Holders,
-		end: &m.End, text: string(m.Attributes.Group),
+		end: &m.End, text: string(m.Attributes.Group), headStart: m.Job.HeadStart,
 	}
 }
 
 func (p *packet) finished() *Finished {
+	p.job.HeadStart = p.headStart
 	return &Finished{ID: p.id, Job: *p.job, Counts: p.counts, Attributes: p.attributes, Key: string(p.name), Holders: p.holders, End: *p.end}
 }

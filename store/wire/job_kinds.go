@@ -3,16 +3,14 @@ package wire
 import "github.com/disqo/disqo/store/jobkind"
 
 // A packet names the kind of its job in a place that version 0.4 ignores: in the top bits of the flags of its attributes, or without
-// attributes in the amount. The code is the kind plus one, and 0 names none.
+// attributes in the amount.
 const encodedKindShift = 5
 
 // nameJobKind must be called when the packet has its job and attributes.
 func (p *packet) nameJobKind() {
-	switch code := uint8(p.job.Kind) + 1; {
-	case p.job.Kind == p.signs().Implied():
-	case p.attributes != nil:
+	if code := p.job.Kind.Code(); p.attributes != nil {
 		p.jobKindCode = code
-	default:
+	} else {
 		p.parts, p.amount = p.parts|partName, uint32(code)
 	}
 }
@@ -23,10 +21,12 @@ func (p *packet) jobWithKind() *Job {
 	if p.attributes == nil {
 		code = uint8(p.amount)
 	}
-	p.job.Kind = jobkind.Kind(code - 1)
-	if !p.job.Kind.Valid() {
-		p.job.Kind = p.signs().Implied()
+	kind, named := jobkind.OfCode(code)
+	if !named {
+		kind = p.signs().Implied()
 	}
+	p.job.Kind = kind
+	p.job.HeadStart, p.job.Imported = SplitHeadStart(p.unpackHeadStart())
 	return p.job
 }
 

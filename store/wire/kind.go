@@ -26,7 +26,7 @@ const (
 	KindPurge
 	KindAbsent
 	KindSurplus
-	KindStats // package server/stats encodes it
+	KindStats // package server/node/stats encodes it
 	KindMoved
 	KindPublish // package server/node/publish encodes it
 	KindClaim
@@ -44,7 +44,7 @@ const (
 	KindKey
 	KindLead
 	KindGather
-	KindForward // package server/forward encodes it
+	KindForward // package replication/forward encodes it
 	KindList
 	KindGiveBack
 	KindSubscribers // package server/node/publish encodes it
@@ -52,7 +52,7 @@ const (
 	KindFinished
 	KindRules
 	KindSurvey   // see Survey
-	KindCommand  // see Order
+	KindCommand  // see Request
 	KindFailure  // see LastFailure
 	KindClock    // see Clock
 	KindRevision // see Revised

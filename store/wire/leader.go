@@ -71,7 +71,8 @@ func DecodeLead(src []byte) (m Lead, err error) {
 	m.Followers, m.Fitness = r.uint16(), min(Fitness(r.uint8()), fitnesses-1)
 	flags := r.uint8()
 	m.Searching, m.Serves, m.Asks = flags&leadSearching != 0, flags&leadServes != 0, flags&leadAsks != 0
-	if m.Slow = flags&leadSlow != 0; flags&leadReports != 0 {
+	m.Slow = flags&leadSlow != 0
+	if flags&leadReports != 0 {
 		m.Contacts, m.Voters = Contacts(r.bytes(r.uint32())), string(r.bytes(r.uint32()))
 	}
 	if r.err != nil {
@@ -143,7 +144,8 @@ func DecodeGather(src []byte) (m Gather, err error) {
 		m.Names = append(m.Names, r.bytes(r.uint32()))
 	}
 	for n := r.uint32(); n > 0 && r.err == nil; n-- {
-		if m.IDs = append(m.IDs, r.id()); m.IDs[len(m.IDs)-1] == (jobid.ID{}) {
+		m.IDs = append(m.IDs, r.id())
+		if m.IDs[len(m.IDs)-1] == (jobid.ID{}) {
 			r.fail(errors.New("an id of zeros"))
 		}
 	}
@@ -153,10 +155,22 @@ func DecodeGather(src []byte) (m Gather, err error) {
 	return m, nil
 }
 
+// ListPhase says what is known about a list whose tail was a guess; see queues/list_phases.go. It is 0 for all other lists.
+// Version 0.4 ignores it.
+type ListPhase uint8
+
+// The phases, in the order in which a list has them.
+const (
+	ListUndecided ListPhase = iota + 1 // the next push or pop decides
+	ListReversed                       // the guess was wrong: producers add at the other end
+	ListDecided                        // the tail is right
+)
+
 // List says what the sender knows about a list as a whole.
 type List struct {
 	Queue   []byte
-	Tail    uint8    // as in Job
+	Tail    uint8 // as in Job
+	Phase   ListPhase
 	Expires int64    // milliseconds since the epoch, by the sender's clock; 0: never
 	Sent    uint32   // the low bits of what that clock shows now
 	Stamp   int64    // when Expires was set, in milliseconds since the epoch; the latest one wins
@@ -164,7 +178,7 @@ type List struct {
 }
 
 func (m *List) pack() packet {
-	return packet{kind: KindList, flags: m.Tail & jobTail, name: m.Queue, time: m.Expires, amount: m.Sent, stamp: m.Stamp, otherID: m.Element}
+	return packet{kind: KindList, flags: m.Tail & jobTail, serial: uint8(m.Phase), name: m.Queue, time: m.Expires, amount: m.Sent, stamp: m.Stamp, otherID: m.Element}
 }
 
 // GiveBack says that a job which the leader delivered did not reach its consumer at the sender.

@@ -69,7 +69,8 @@ const (
 
 func (m *Leased) pack() packet {
 	p := m.packAs(KindLeased)
-	if p.holders = m.Holders; m.ByClient {
+	p.holders = m.Holders
+	if m.ByClient {
 		p.kind = KindWorking
 	}
 	if m.BackingOff {
@@ -105,27 +106,21 @@ func (m *WillQueue) pack() packet {
 }
 
 // Delayed says that the sender will queue the job when its DELAY ends.
-type Delayed struct{ ID jobid.ID }
-
-const holdersDelayed = 1 << 2
-
-func (m *Delayed) pack() packet {
-	return packet{kind: KindHolders, id: m.ID, holders: nodeset.Of(nodeset.Self), flags: holdersDelayed}
-}
-
-// Ownerless says that the sender knows of no owner for a job that is delayed, leased or backing off. Version 0.4 takes it for Holders.
-type Ownerless struct {
-	ID   jobid.ID
-	Heir bool // the sender counts the job for the cluster
+type Delayed struct {
+	ID       jobid.ID
+	Adopted  bool // the sender has taken the job over, and gives way to its former owner
+	MayYield bool // the sender gives way to the winner of a tie; version 0.4 does not, and ignores both flags
 }
 
 const (
-	holdersOwnerless = 1 << 3
-	holdersHeir      = 1 << 4
+	holdersDelayed  = 1 << 2
+	holdersAdopted  = 1 << 3
+	holdersMayYield = 1 << 4
 )
 
-func (m *Ownerless) pack() packet {
-	return packet{kind: KindHolders, id: m.ID, holders: nodeset.Of(nodeset.Self), flags: holdersOwnerless | bit(m.Heir, holdersHeir)}
+func (m *Delayed) pack() packet {
+	flags := holdersDelayed | bit(m.Adopted, holdersAdopted) | bit(m.MayYield, holdersMayYield)
+	return packet{kind: KindHolders, id: m.ID, holders: nodeset.Of(nodeset.Self), flags: flags}
 }
 
 // Absent answers a WillQueue with Locate or Audit: the sender holds a copy, but knows of no node that has the job queued or leased.
@@ -188,6 +183,12 @@ type Lookup struct {
 }
 
 func (m *Lookup) pack() packet { return packet{kind: KindLookup, id: m.ID, serial: m.Round} }
+
+// Append appends the encoding. Only a node without the job asks, so there is no token to take along.
+func (m *Lookup) Append(dst []byte) []byte {
+	p := m.pack()
+	return p.append(dst, nil)
+}
 
 // Found answers a Lookup.
 type Found struct {

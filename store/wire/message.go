@@ -103,11 +103,9 @@ func (p *packet) unpack(r *Reused) Message {
 		case p.has(holdersDoubt):
 			return &DoubtCopies{ID: p.id, Nodes: p.holders}
 		case p.has(holdersCheck):
-			return &CheckCopy{ID: p.id}
-		case p.has(holdersOwnerless):
-			return &Ownerless{ID: p.id, Heir: p.has(holdersHeir)}
+			return p.checkCopy()
 		case p.has(holdersDelayed):
-			return &Delayed{ID: p.id}
+			return &Delayed{ID: p.id, Adopted: p.has(holdersAdopted), MayYield: p.has(holdersMayYield)}
 		}
 		return &Holders{ID: p.id, Holders: p.holders}
 	case KindDropped:
@@ -115,7 +113,7 @@ func (p *packet) unpack(r *Reused) Message {
 	case KindSurplus:
 		return &Surplus{ID: p.id, Holders: p.holders}
 	case KindMoved:
-		return &Moved{ID: p.id, OldID: p.otherID, Job: *p.jobWithKind(), Holders: p.holders}
+		return &Moved{ID: p.id, OldID: p.otherID, Job: *p.jobWithKind(), Holders: p.holders, Cutoff: p.cutoff()}
 	case KindQueued:
 		return &Queued{Location: p.location(), ByClient: p.has(queuedByClient)}
 	case KindLeased, KindWorking:
@@ -146,13 +144,13 @@ func (p *packet) unpack(r *Reused) Message {
 		return &Found{ID: p.id, Round: p.serial, Known: p.has(foundKnown), Queue: p.name}
 	case KindSetAck:
 		if p.holders.Empty() {
-			return &OrphanAck{ID: p.id, Token: p.stamp, Deleted: p.has(endDeleted), Keep: p.has(endKeep), End: p.end}
+			return &OrphanAck{ID: p.id, Token: p.stamp, Deleted: p.has(endDeleted), Keep: p.has(endKeep), End: p.end, Cutoff: p.cutoff()}
 		}
-		return r.SetAck(SetAck{ID: p.id, Holders: p.holders, Deleted: p.has(endDeleted), FreeKey: p.has(endFreeKey), End: p.end})
+		return r.SetAck(SetAck{ID: p.id, Holders: p.holders, Deleted: p.has(endDeleted), FreeKey: p.has(endFreeKey), End: p.end, Cutoff: p.cutoff()})
 	case KindGotAck:
 		return r.GotAck(GotAck{ID: p.id, Known: p.has(gotAckKnown)})
 	case KindDelJob:
-		return r.DelJob(DelJob{ID: p.id, Deleted: p.has(endDeleted), FreeKey: p.has(endFreeKey)})
+		return r.DelJob(DelJob{ID: p.id, Deleted: p.has(endDeleted), FreeKey: p.has(endFreeKey), Cutoff: p.cutoff()})
 	case KindWatch:
 		return &Watch{ID: p.id}
 	case KindEnded:
@@ -183,7 +181,10 @@ func (p *packet) unpack(r *Reused) Message {
 	case KindKey:
 		return p.key()
 	case KindList:
-		return &List{Queue: p.name, Tail: p.flags & jobTail, Expires: p.time, Sent: p.amount, Stamp: p.stamp, Element: p.otherID}
+		return &List{
+			Queue: p.name, Tail: p.flags & jobTail, Phase: min(ListPhase(p.serial), ListDecided),
+			Expires: p.time, Sent: p.amount, Stamp: p.stamp, Element: p.otherID,
+		}
 	case KindFinished:
 		return p.finished()
 	case KindGiveBack:

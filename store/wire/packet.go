@@ -23,7 +23,7 @@ import (
 //	             stamp 8, if it is not 0 or a text follows
 //	             text left 8 | a set of nodes that is ignored | length 2 | text, if there is one
 //	             an End, if there is one
-//	            the annex of the attributes, if they have one
+//	            the trailer of the attributes, if they have one
 //
 // Further bytes after the text are ignored, so later versions may add some. Each message type says what its fields mean.
 type packet struct {
@@ -40,12 +40,13 @@ type packet struct {
 	amount           uint32
 	name             []byte
 	job              *Job
+	headStart        int64 // see head_start.go
 	attributes       *Attributes
 	otherID, thirdID jobid.ID
 	stamp, textLeft  int64
 	text             string
 	end              *End
-	failure          *Failure // FAILURE has it in the place of the name
+	failure          *Failure // FAILURE has it in the place of the name, a copy in the trailer
 }
 
 const (
@@ -105,7 +106,7 @@ func (p *packet) append(dst []byte, nodes nodeset.Index) []byte {
 	if parts&partAttributes != 0 {
 		flagsAt := len(dst) + attributeFlagsAt
 		dst = AppendAttributes(dst, p.attributes)
-		dst[flagsAt] |= p.jobKindCode << encodedKindShift
+		dst[flagsAt] |= p.jobKindCode<<encodedKindShift | bit(p.hasTrailer(), encodedTrailer)
 	}
 	if parts&partOtherID != 0 {
 		dst = append(dst, p.otherID[:]...)
@@ -123,8 +124,8 @@ func (p *packet) append(dst []byte, nodes nodeset.Index) []byte {
 	if p.end != nil {
 		dst = p.end.append(dst)
 	}
-	if a := p.attributes; a != nil && a.hasAnnex() {
-		dst = a.appendAnnex(dst)
+	if p.hasTrailer() {
+		dst = p.appendTrailer(dst)
 	}
 	return dst
 }
@@ -176,7 +177,8 @@ func (p *packet) read(src []byte, nodes nodeset.Index, reused *Reused) error {
 		p.readAttributes(&r)
 	}
 	if parts&partOtherID != 0 {
-		if p.otherID = r.id(); p.attributes != nil {
+		p.otherID = r.id()
+		if p.attributes != nil {
 			r.fail(p.attributes.ReadExtension(p.otherID[:]))
 			p.attributes.Revision, p.attributes.Yield = p.revision(), p.yield()
 		}
@@ -216,17 +218,19 @@ func (p *packet) readAttributes(r *reader) {
 		return
 	}
 	p.jobKindCode = encoded[attributeFlagsAt] >> encodedKindShift
-	if encoded[attributeFlagsAt]&encodedAnnex != 0 {
-		r.cutAnnex(p.attributes)
+	if encoded[attributeFlagsAt]&encodedTrailer != 0 {
+		r.cutTrailer(p)
 	}
 }
 
 func (p *packet) readTail(r *reader, nodes nodeset.Index) {
-	if p.stamp = r.time(); len(r.rest) == 0 {
+	p.stamp = r.time()
+	if len(r.rest) == 0 {
 		return
 	}
 	p.textLeft, _ = r.time(), r.set(nodes)
-	if p.text = string(r.bytes(uint32(r.uint16()))); p.text == "" {
+	p.text = string(r.bytes(uint32(r.uint16())))
+	if p.text == "" {
 		r.fail(errors.New("its key is empty"))
 	}
 	if p.mayEnd() && len(r.rest) > 0 {
@@ -239,7 +243,8 @@ func (j *Job) read(r *reader, id *jobid.ID) {
 	j.Delay, j.Retry, j.Repl = r.uint32(), r.uint32(), r.uint16()
 	queueLen, bodyLen := r.uint16(), r.uint32()
 	queue := r.bytes(uint32(queueLen))
-	if j.Body = r.bytes(bodyLen); j.Queue != string(queue) {
+	j.Body = r.bytes(bodyLen)
+	if j.Queue != string(queue) {
 		j.Queue = string(queue)
 	}
 	if j.Created < 0 || j.Repl == 0 {

@@ -50,7 +50,7 @@ func (r *reader) bytes(n uint32) (b []byte) {
 
 var zeros [len(jobid.ID{})]byte
 
-// fixed is bytes for a field of a fixed size. It returns zeros if there are too few.
+// fixed reads the n bytes of a field with a fixed size. It returns zeros if there are too few.
 func (r *reader) fixed(n int) (b []byte) {
 	if n > len(r.rest) {
 		r.fail(errShort)

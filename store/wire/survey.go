@@ -38,8 +38,8 @@ type Place struct {
 	ID       jobid.ID
 }
 
-// Surveyed is the answer to a Survey.
-type Surveyed struct {
+// SurveyReply is the answer to a Survey.
+type SurveyReply struct {
 	Round  uint64
 	Shares []Share // one for each queue
 	Busy   bool    // the link has no room for the page now
@@ -106,7 +106,7 @@ func (m *Survey) Append(dst []byte) []byte {
 //
 //	share: length 4 | inherited 4 | digest 8 | entered 4 | tail 1 | flags 1
 //	job:   place | flags 1 | body, with length 4
-func (m *Surveyed) Append(dst []byte) []byte {
+func (m *SurveyReply) Append(dst []byte) []byte {
 	dst = append(le.AppendUint64(append(dst, surveyAnswer), m.Round), flagsOf(m.Busy, m.More))
 	dst = le.AppendUint32(le.AppendUint32(dst, m.Passed), uint32(len(m.Shares)))
 	for _, s := range m.Shares {
@@ -122,7 +122,7 @@ func (m *Surveyed) Append(dst []byte) []byte {
 }
 
 // DecodeSurvey reads a question or an answer; the other one is nil. Names and bodies alias src. Errors wrap ErrCorrupt.
-func DecodeSurvey(src []byte) (question *Survey, answer *Surveyed, err error) {
+func DecodeSurvey(src []byte) (question *Survey, answer *SurveyReply, err error) {
 	r := reader{rest: src}
 	switch r.uint8() {
 	case surveyQuestion:
@@ -153,8 +153,8 @@ func (r *reader) survey() *Survey {
 	return m
 }
 
-func (r *reader) surveyed() *Surveyed {
-	m := &Surveyed{Round: r.uint64()}
+func (r *reader) surveyed() *SurveyReply {
+	m := &SurveyReply{Round: r.uint64()}
 	r.unpackFlags(&m.Busy, &m.More)
 	m.Passed = r.uint32()
 	for n := r.uint32(); n > 0 && r.err == nil; n-- {

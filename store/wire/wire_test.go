@@ -36,6 +36,8 @@ func examples() []Message {
 		Reason: []byte("why"),
 	}
 	job := Job{Queue: "q", Body: []byte("body"), Created: 17, TTLLeft: 18, DelayLeft: 19, Delay: 20, Retry: 21, Repl: 22}
+	imported := job
+	imported.HeadStart, imported.Imported = 60, true
 	plain := Copy{ID: id, Job: job, Holders: holders}
 	full := Copy{ID: id, Job: job, Counts: counts, Attributes: attributes, Key: "key", KeyLeft: 23, Holders: holders, Number: 24}
 	location := Location{ID: id, Node: 2, Number: 25, Left: 26, Counts: counts, Attributes: &Attributes{Priority: 1, WithoutReason: true}}
@@ -86,7 +88,10 @@ func examples() []Message {
 		&Refused{ID: id, QueuedAt: 19},
 		&RateUse{Queue: queue, At: 49, Next: 50, Until: 51},
 		&LastFailure{ID: id, Failure: Failure{At: 52, Worker: "worker", Trace: []byte("why\nwhere"), Crashed: true, Crashes: 53, Kicks: 54}},
-		&Ownerless{ID: id}, &Ownerless{ID: id, Heir: true},
+		&Delayed{ID: id, Adopted: true}, &Delayed{ID: id, MayYield: true},
+		&SetAck{ID: id, Holders: holders, Cutoff: BeforeImports}, &OrphanAck{ID: id, Cutoff: 55 << 36}, &DelJob{ID: id, Cutoff: 56 << 36},
+		&Moved{ID: id, OldID: other, Job: job, Holders: holders, Cutoff: 57 << 36}, &CheckCopy{ID: id, ImportedAt: 58, Expires: 59},
+		&ReplJob{Copy{ID: id, Job: imported, Holders: holders}}, &ReplJob{Copy{ID: id, Job: imported, Attributes: attributes, Holders: holders}},
 	}
 }
 
@@ -112,7 +117,7 @@ func TestMessagesArriveAsSent(t *testing.T) {
 	}
 }
 
-// Nodes of the previous release read these bytes, so no line of the file may change.
+// Nodes of the previous release read these bytes, so a line of the file may change only in what they ignore.
 func TestEncodingIsUnchanged(t *testing.T) {
 	t.Parallel()
 	const path = "testdata/messages.txt"

@@ -21,16 +21,11 @@ final class Client
     public const USUAL_TTL = 86400;
     public const LONGEST_TTL = 4294967295;
 
-    /** After so many failures of a node in a row, there is another line about it. */
-    private const NEWS_AGAIN = 8;
-
     /** The longest wait of one WAITJOB, in seconds. A node that hangs is noticed only after it. */
     private const WAIT_TIME = 5.0;
 
-    /** Seconds until wait() asks again if no node has answered. Later pauses are longer. */
-    private const FIRST_PAUSE = 0.1;
-
     private readonly Nodes $nodes;
+    private readonly Failover $failover;
     private readonly Log $log;
     private readonly Settings $queueSettings;
     private bool $warnedOfOldNode = false;
@@ -41,6 +36,8 @@ final class Client
      * @param float $connectTimeout in seconds
      * @param ?LoggerInterface $log gets a line for each node that is lost; null: PHP's error log
      * @param ?string $name of a worker's connections, without blanks; null: host:pid:script
+     * @param bool $discover whether the cluster's other nodes are used while those in $nodes fail
+     * @param array<string, string> $discovered from settings(): which of $nodes were discovered, with their ids
      */
     public function __construct(
         array $nodes = ['127.0.0.1:7711'],
@@ -50,6 +47,8 @@ final class Client
         private readonly float $connectTimeout = 1.0,
         ?LoggerInterface $log = null,
         private readonly ?string $name = null,
+        private readonly bool $discover = true,
+        array $discovered = [],
     ) {
         if ($nodes === []) {
             throw new InvalidArgumentException('disqo: a client needs the address of a node');
@@ -57,7 +56,9 @@ final class Client
         $this->log = new Log($log);
         $this->queueSettings = new Settings();
         $create = fn (string $address): Node => new Node($address, $user, $password, $tls, $connectTimeout, $name);
-        $this->nodes = new Nodes($nodes, $create);
+        $this->nodes = new Nodes(array_values(array_diff($nodes, array_keys($discovered))), $create, $discover);
+        $this->nodes->update($nodes, $discovered);
+        $this->failover = new Failover($this->nodes, $this->log, $connectTimeout);
     }
 
     /**
@@ -74,6 +75,8 @@ final class Client
             'tls' => $this->tls,
             'connectTimeout' => $this->connectTimeout,
             'name' => $this->name,
+            'discover' => $this->discover,
+            'discovered' => $this->nodes->discovered(),
         ];
     }
 
@@ -191,10 +194,9 @@ final class Client
         } elseif ($uniqueFor !== null) {
             throw new InvalidArgumentException('uniqueFor needs a key: unique');
         }
-        $add = function (array $options) use ($queue, $bodies, $timeout, $repeat, $unique): array {
+        $add = function (array $options) use ($queue, $bodies, $timeout, $repeat, $unique, $followUp): array {
             $job = fn (string $body): array => ['ADDJOB', $queue, $body, (int) ceil($timeout * 1000), ...$options];
-            $send = fn (Node $node): array => $node->batch(array_map($job, $bodies), $timeout + self::ANSWER_TIME);
-            return $bodies === [] ? [] : $this->run($send, $repeat || $unique !== null);
+            return $this->submit(array_map($job, $bodies), $timeout, $repeat || $unique !== null, $followUp);
         };
         try {
             return $add($followUp ? [...$options, 'FOLLOWUP'] : $options);
@@ -226,22 +228,11 @@ final class Client
     public function wait(string $id, int|float|null $timeout = null): ?Outcome
     {
         $end = Clock::now() + ($timeout ?? INF);
-        $pause = self::FIRST_PAUSE;
-        while (true) {
-            try {
-                $reply = $this->run(fn (Node $node): mixed => self::waitAt($node, $id, $end), true);
-                if ($reply || Clock::now() >= $end) {
-                    return $reply ? Outcome::of($reply) : null;
-                }
-                $pause = self::FIRST_PAUSE;
-            } catch (Unanswered | Unreachable $e) {
-                if (Clock::now() >= $end) {
-                    throw $e;
-                }
-                Clock::sleep(min($pause, $end - Clock::now()));
-                $pause = Consumer::longer($pause);
-            }
-        }
+        $ask = fn (): mixed => $this->await(fn (Node $node): mixed => self::waitAt($node, $id, $end));
+        do {
+            $reply = Backoff::repeat($ask, fn (DisqoException $e): bool => !$e instanceof Refused, $end);
+        } while (!$reply && Clock::now() < $end);
+        return $reply ? Outcome::of($reply) : null;
     }
 
     /**
@@ -252,7 +243,15 @@ final class Client
      */
     public function call(array $words, float $limit = self::ANSWER_TIME): mixed
     {
-        return $this->run(fn (Node $node): mixed => $node->call($words, $limit), true);
+        $call = function (Node $node) use ($words, $limit): mixed {
+            try {
+                return $node->call($words, $limit);
+            } catch (Refused $e) { // the caller knows whether its command is safe to repeat
+                return $e->mayHaveRun() ? $e : throw $e;
+            }
+        };
+        $reply = $this->failover->run($call, patience: min($limit, self::ANSWER_TIME));
+        return $reply instanceof Refused ? throw $reply : $reply;
     }
 
     /**
@@ -268,7 +267,7 @@ final class Client
         $replies = [];
         foreach ($this->nodes->usable() as $node) {
             try {
-                $replies[] = $this->run($command, true, [$node]);
+                $replies[] = $this->failover->at($node, $command);
             } catch (Unanswered | Unreachable $e) {
                 $lost = $e;
             }
@@ -285,17 +284,13 @@ final class Client
     public function fetch(array $words, float $limit, bool $held = false): mixed
     {
         $get = function (Node $node) use ($words, $limit, $held): mixed {
-            try {
-                $reply = $node->fetch($words, $limit);
-            } catch (Refused $e) {
-                throw $e->isTransient() ? new Unreachable($e->getMessage(), 0, $e) : $e;
-            }
+            $reply = $node->fetch($words, $limit);
             if ($reply && $held) {
                 $node->setAside();
             }
             return $reply;
         };
-        return $this->run($get, true);
+        return $this->await($get);
     }
 
     /**
@@ -310,38 +305,19 @@ final class Client
     }
 
     /**
-     * Runs ACKJOB, NACK, BURY or WORKING for a delivered job, and returns the reply. Nodes pass on an ACKJOB, but the
-     * others work only at a node that has the job. So it asks one after another until one has it. If none has, the
-     * reply is 0.
+     * Runs ACKJOB, NACK, BURY or WORKING for a delivered job, and returns the reply. It is 0 if the job has ended, or
+     * another worker has it.
      *
      * @param list<string|int> $options what follows the id
      */
     public function tell(string $command, string $delivery, array $options = [], float $limit = self::ANSWER_TIME): int
     {
         $call = fn (Node $node): mixed => $node->callAsWorker([$command, $delivery, ...$options], $limit);
-        $without = 0;
-        $refused = null;
-        $lost = new Unreachable('no node that can be reached has the job');
-        foreach ($this->nodes->usable() as $node) {
-            try {
-                $reply = $this->run($call, true, [$node]);
-                if ($reply > 0 || $command === 'ACKJOB' || $command === 'WORKING') {
-                    return $reply;
-                }
-                $without++;
-            } catch (Refused $e) {
-                if ($e->class() === 'NOJOB') {
-                    $without++;
-                } elseif ($e->isTransient() || $e->class() === 'TOOLATE') { // only a node of version 0.2 says TOOLATE
-                    $refused = $e;
-                } else {
-                    throw $e;
-                }
-            } catch (Unanswered | Unreachable $e) {
-                $lost = $e;
-            }
+        try {
+            return (int) $this->failover->run($call, worker: true, limit: $limit);
+        } catch (Refused $e) {
+            return $e->class() === 'NOJOB' ? 0 : throw $e;
         }
-        return $without === count($this->nodes->addresses()) ? 0 : throw $refused ?? $lost;
     }
 
     /**
@@ -351,10 +327,10 @@ final class Client
      */
     public function show(string $id): ?array
     {
-        $show = fn (Node $node): mixed => $node->call(['SHOW', $id, 'FULL'], self::ANSWER_TIME);
+        $show = fn (Node $node): mixed => $node->call(['SHOW', $id, 'FULL', 'LOCAL'], self::ANSWER_TIME);
         foreach ($this->nodes->usable() as $node) {
             try {
-                $fields = self::fields($this->run($show, true, [$node]));
+                $fields = self::fields($this->failover->at($node, $show));
             } catch (DisqoException) {
                 continue;
             }
@@ -376,35 +352,36 @@ final class Client
     }
 
     /**
-     * Runs a command at one node after another until one answers, or all were tried. Without $repeat, it stops when the
-     * command may have been executed.
+     * Sends ADDJOB commands in one batch.
      *
-     * @param Closure(Node): mixed $command
-     * @param ?non-empty-list<Node> $nodes by default all that may be used now
+     * @param list<list<string|int>> $commands
+     * @return list<string>
      */
-    private function run(Closure $command, bool $repeat, ?array $nodes = null): mixed
+    private function submit(array $commands, float $timeout, bool $repeat, bool $followUp): array
     {
-        $unanswered = null;
-        foreach ($nodes ?? $this->nodes->usable() as $node) {
+        $send = function (Node $node) use ($commands, $timeout, $repeat): array|Refused {
             try {
-                $reply = $command($node);
-                $this->answered($node);
-                return $reply;
-            } catch (Refused $e) {
-                $this->answered($node);
-                throw $e;
-            } catch (Unanswered | Unreachable $e) {
-                $this->lost($node, $e);
-                $unanswered = $e instanceof Unanswered ? $e : $unanswered;
-                if ($unanswered !== null && !$repeat) {
-                    throw $unanswered;
-                }
+                return $node->batch($commands, $timeout + self::ANSWER_TIME);
+            } catch (Refused $e) { // the other jobs may have been added, so repeating the batch can duplicate them
+                $allowed = $repeat && Remedy::for($e)->isOutage();
+                return count($commands) === 1 || $allowed ? throw $e : $e;
             }
-        }
-        throw $unanswered ?? new Unreachable('no node can be used: ' . implode(', ', $this->nodes->addresses()), 0, $e);
+        };
+        $reply = $commands === [] ? [] : $this->failover->run($send, $repeat, $followUp, $timeout ?: self::ANSWER_TIME);
+        return $reply instanceof Refused ? throw $reply : $reply;
     }
 
-    /** Runs one WAITJOB, at most until $end. A node that is short of something is passed over. */
+    /** Runs GETJOB or WAITJOB. It throws Refused only if there is no point in asking again. */
+    private function await(Closure $command): mixed
+    {
+        try {
+            return $this->failover->run($command, worker: true, patience: Backoff::FIRST_PAUSE);
+        } catch (Refused $e) {
+            throw $e->isTransient() || $e->mayHaveRun() ? new Unreachable($e->getMessage(), 0, $e) : $e;
+        }
+    }
+
+    /** Runs one WAITJOB, at most until $end. */
     private static function waitAt(Node $node, string $id, float $end): mixed
     {
         $seconds = max(0.001, min($end - Clock::now(), self::WAIT_TIME)); // 0 would be no limit
@@ -415,40 +392,7 @@ final class Client
             if (str_contains($e->getMessage(), 'wrong number of arguments')) {
                 throw new Refused("ERR $node->address is of version 0.2, which has no results: upgrade it", 0, $e);
             }
-            throw $e->isTransient() ? new Unreachable($e->getMessage(), 0, $e) : $e;
+            throw $e;
         }
-    }
-
-    private function lost(Node $node, DisqoException $e): void
-    {
-        $news = $node->failures % self::NEWS_AGAIN === 0;
-        $wait = $this->nodes->lost($node);
-        if ($news) {
-            $error = trim(($e->getPrevious() ?? $e)->getMessage());
-            $context = ['node' => $node->address, 'error' => $error, 'again' => round($wait, 3)];
-            $this->log->warning('a node does not answer; using another one', $context);
-        }
-    }
-
-    /** Notes that a node works. From time to time, it is asked for the other nodes. */
-    private function answered(Node $node): void
-    {
-        if (!$this->nodes->answered($node)) {
-            return;
-        }
-        try {
-            $reply = $node->call(['HELLO'], 1.0);
-        } catch (DisqoException) {
-            return; // it is asked again later
-        }
-        // The reply is 1, the own id, then id, host, port and priority of each node.
-        $named = [];
-        foreach (array_slice($reply, 2) as [, $host, $port]) {
-            if ($host !== '') {
-                $named[] = (str_contains($host, ':') ? "[$host]" : $host) . ":$port";
-            }
-        }
-        $this->nodes->update($named);
-        $this->nodes->alone = count($reply) === 3;
     }
 }

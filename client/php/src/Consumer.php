@@ -4,34 +4,43 @@ declare(strict_types=1);
 
 namespace Disqo;
 
+use Closure;
 use LengthException;
 use Throwable;
 
 /** Gets one job at a time, keeps its lease, and tells the broker how the job ended. */
 final class Consumer
 {
-    /** Seconds until a command is sent again after an error, and the longest time. Both are doubled and random. */
-    private const FIRST_PAUSE = 0.1;
+    /** Seconds for which the key of a follow-up stays reserved. */
+    public const FOLLOW_UP_KEY_TIME = 3600;
+
+    /** Seconds after which a job comes again if the broker had no room for its retry or its next step. */
+    private const NO_ROOM_DELAY = 5;
+
+    /** The longest pause before a command is sent again, in seconds. */
     private const LONGEST_PAUSE = 5.0;
+
+    /** Seconds for which a report is repeated before the worker goes on: see Reports. */
+    private const REPORT_TIME = 2.0;
 
     /** The largest result that the broker takes, in bytes. */
     private const RESULT_MAX = 1 << 20;
 
     private readonly Lease $lease;
+    private readonly Reports $reports;
 
-    /** The delivery of a finished job whose ACKJOB no node took. It is repeated before the next job is fetched. */
-    private ?string $unacknowledged = null;
-
-    /** @var array<string, float> the last delivery that is no longer renewed, and when its lease ends, by Clock */
-    private array $leaseEnd = [];
-
-    /** @param bool $held whether jobs return to their queue as soon as this process is gone */
+    /**
+     * @param bool $held whether jobs return to their queue as soon as this process is gone
+     * @param ?Closure(): bool $waits whether replace() should still wait for the end of an outage; null: it does not
+     */
     public function __construct(
         private readonly Client $client,
         private readonly Log $log,
         private readonly bool $held = false,
+        private readonly ?Closure $waits = null,
     ) {
         $this->lease = new Lease($client, $held);
+        $this->reports = new Reports($log);
     }
 
     /**
@@ -42,14 +51,14 @@ final class Consumer
      */
     public function next(array $queues, float $wait): ?Job
     {
-        $this->lease->release();
         $this->lease->prepare();
-        $this->repeatAcknowledgement();
-        $time = $wait > 0 ? ['TIMEOUT', max(1, (int) ($wait * 1000))] : ['NOHANG'];
+        $this->lease->release();
+        $this->reports->repeat();
+        $time = $wait > 0 ? ['TIMEOUT', max(1, (int) ($wait * 1000))] : ['NOHANG', 'LOCAL'];
         $words = ['GETJOB', 'WITHTRIES', ...$time, 'WITHCOUNTERS', 'WITHTOKEN', 'WITHKICKS'];
         array_push($words, ...($this->held ? ['HELD'] : []), ...['FROM'], ...$queues);
         $reply = $this->client->fetch($words, $wait + Client::ANSWER_TIME, $this->held);
-        if (!$reply) {
+        if (!$reply || $this->reports->hasSuccess($reply[0][1])) {
             return null;
         }
         [$queue, $id, $body] = $reply[0];
@@ -73,23 +82,59 @@ final class Consumer
         $this->finish($job, 'ACKJOB', ...$option);
     }
 
-    /** Ends a job as failed. If no node takes that, it is acknowledged all the same, so that it does not run again. */
+    /** Ends a job as failed. If the broker refuses that, it is acknowledged all the same, so that it does not run again. */
     public function fail(Job $job, string $reason): void
     {
         if (!$this->offer($job, 'ACKJOB', 'FAILED', Failure::reason($reason)[1])) {
-            $this->finish($job, 'ACKJOB');
+            $this->report($job, 'ACKJOB', $job->delivery(), []);
         }
     }
 
     /**
-     * Like finish(), for a command that has an alternative. Returns false if the broker does not take it, for example
+     * Like finish(), for a command that has an alternative. Returns false if the broker refuses it, for example
      * because a node is too old.
      */
     public function offer(Job $job, string $command, string|int ...$options): bool
     {
+        return $this->refusalOf($job, $command, $options) === null;
+    }
+
+    /**
+     * Offers the NACK of a retry. If a full broker refuses a retry that is no failure, the job comes again later as it
+     * was, and still uses up no try.
+     *
+     * @param list<string|int> $options those of the retry
+     */
+    public function offerRetry(Job $job, Retry $retry, array $options): bool
+    {
+        $refusal = $this->refusalOf($job, 'NACK', $options);
+        if ($refusal === null || !$retry->free || !Remedy::needsMemory($refusal)) {
+            return $refusal === null;
+        }
+        $this->waitForRoom($job, $retry);
+        return true;
+    }
+
+    /**
+     * Gives a job back unchanged, because the broker is full. Unless its queue is ORDERED, it goes behind the other
+     * jobs, which may free the room.
+     */
+    public function waitForRoom(Job $job, ?Retry $refused = null): void
+    {
+        $seconds = max($refused?->seconds ?? 0, self::NO_ROOM_DELAY);
+        $yields = $refused?->yieldPlace || !isset($this->client->queueSettings($job->queue)['ordered']);
+        $later = new Retry($seconds, free: true, yieldPlace: $yields, ttl: $refused?->ttl);
+        if (!$this->offer($job, 'NACK', ...$later->options())) {
+            $this->finish($job, 'NACK', 'DELAY', self::NO_ROOM_DELAY, 'FREE');
+        }
+    }
+
+    /** @param list<string|int> $options */
+    private function refusalOf(Job $job, string $command, array $options): ?DisqoException
+    {
         try {
-            $this->send($job, $command, $options, waitsForMemory: false);
-            return true;
+            $this->send($job, $job->delivery(), fn () => $this->tell($command, $job->delivery(), $options));
+            return null;
         } catch (DisqoException $e) {
             if ($e instanceof Refused && $e->isOldNode()) {
                 $this->client->warnOfOldNode();
@@ -97,78 +142,100 @@ final class Consumer
                 $context = ['command' => $command, 'error' => $e->getMessage()] + $job->context();
                 $this->log->warning('the broker did not take the end of a job; trying a simpler form', $context);
             }
-            return false;
+            return $e;
         }
     }
 
     /**
-     * Sends the command that ends a job to one node after another until one answers, or the lease is over. A result
-     * that no node takes is left out, so that the job does not run again because of it. So is a first option GROUP
-     * that the broker refuses.
+     * Sends the command that ends a job. A success goes without the token, so that it also counts if it is late.
      *
      * @param string|int ...$options what follows the id
      */
     public function finish(Job $job, string $command, string|int ...$options): void
     {
-        $hasResult = $command === 'ACKJOB' && $options !== [];
-        try {
-            $this->send($job, $command, $options, waitsForMemory: !$hasResult);
-        } catch (DisqoException $e) {
-            $final = $e instanceof Refused && !$e->isTransient();
-            $context = ['error' => $e->getMessage()] + $job->context();
-            if ($hasResult) {
-                $this->dropResult($job, $e);
-                $this->finish($job, $command);
-            } elseif ($final && ($options[0] ?? null) === 'GROUP') {
-                $this->log->error('a job is postponed without its group', $context);
-                $this->finish($job, $command, ...array_slice($options, 1));
-            } else {
-                $this->unacknowledged = $command === 'ACKJOB' && !$final ? $job->delivery() : null;
-                $context = ['command' => $command] + $context;
-                $this->log->error('the broker did not hear how a job ended, so it may come again', $context);
-            }
-        }
+        $succeeded = $command === 'ACKJOB' && ($options[0] ?? null) !== 'FAILED';
+        $this->report($job, $command, $succeeded ? $job->id : $job->delivery(), $options);
     }
 
     /**
-     * Replaces a job by a new one.
-     * The new job is added first, so a crash in between causes a duplicate. It throws if the job is not replaced.
+     * Replaces a job by a new one. The new job is added first, with a key that all deliveries of the old one share.
+     * It throws if the job is not replaced.
      *
      * @param array<string, mixed> $options of Client::add()
      */
     public function replace(Job $job, string $body, array $options): void
     {
-        $this->client->add($job->queue, $body, ...['repeat' => true, 'followUp' => true] + $options);
-        $this->finish($job, 'ACKJOB');
+        $options += ['unique' => "$job->id:$job->kicks:successor", 'uniqueFor' => self::FOLLOW_UP_KEY_TIME];
+        Backoff::repeat(
+            fn (): string => $this->client->add($job->queue, $body, ...['followUp' => true] + $options),
+            fn (DisqoException $e): bool =>
+                Remedy::for($e)->isOutage() && !Remedy::needsMemory($e) && $this->waits?->__invoke(),
+        );
+        $this->report($job, 'ACKJOB', $job->delivery(), []);
+    }
+
+    /** Repeats the reports that an outage has held up, at most until a time of Clock. Call it before stopping. */
+    public function flush(float $until): void
+    {
+        $this->reports->flush($until);
+    }
+
+    /** @param list<string|int> $options */
+    private function report(Job $job, string $command, string $target, array $options): void
+    {
+        try {
+            $this->send($job, $target, fn () => $this->tellOrSimplify($job, $command, $target, $options));
+        } catch (DisqoException $e) {
+            $context = ['command' => $command, 'error' => $e->getMessage()] + $job->context();
+            $this->log->error('the broker did not hear how a job ended, so it may come again', $context);
+        }
+    }
+
+    private function send(Job $job, string $target, Closure $report): void
+    {
+        $left = $this->lease->release($job->delivery());
+        $this->reports->send($target, $report, min($left, self::REPORT_TIME), $job->context());
     }
 
     /**
-     * Repeats a command until a node takes it. It throws if the broker refuses it for good, or the lease is over.
-     * A reason that is too long for a node is cut.
+     * Leaves out a result or a first option GROUP that the broker refuses, so that the job does not run again because
+     * of it. Any other report waits for memory as it does for a node.
      *
      * @param list<string|int> $options
      */
-    private function send(Job $job, string $command, array $options, bool $waitsForMemory): void
+    private function tellOrSimplify(Job $job, string $command, string $target, array $options): void
     {
-        $left = $this->lease->release($job->delivery());
-        $end = $this->leaseEnd[$job->delivery()] ?? Clock::now() + $left;
-        $this->leaseEnd = [$job->delivery() => $end];
-        for ($pause = self::FIRST_PAUSE;; $pause = self::longer($pause)) {
-            try {
-                $this->client->tell($command, $job->delivery(), $options);
-                return;
-            } catch (DisqoException $e) {
-                $shortened = Reason::shortened($options, $e);
-                if ($shortened !== null) {
-                    $options = $shortened;
-                    continue;
-                }
-                $mayPass = !$e instanceof Refused || ($e->class() === 'OOM' ? $waitsForMemory : $e->isTransient());
-                if (!$mayPass || Clock::now() + $pause > $end) {
-                    throw $e;
-                }
+        try {
+            $this->tell($command, $target, $options);
+        } catch (Refused $e) {
+            if (Remedy::for($e)->isOutage()) {
+                throw $e;
+            } elseif ($command === 'ACKJOB' && $options !== []) {
+                $this->dropResult($job, $e);
+                $this->tellOrSimplify($job, $command, $target, []);
+            } elseif ($e->isTransient()) {
+                throw new Refused("TRYAGAIN after {$e->getMessage()}", 0, $e);
+            } elseif (($options[0] ?? null) === 'GROUP') {
+                $context = ['error' => $e->getMessage()] + $job->context();
+                $this->log->error('a job is postponed without its group', $context);
+                $this->tellOrSimplify($job, $command, $target, array_slice($options, 1));
+            } else {
+                throw $e;
             }
-            Clock::sleep($pause);
+        }
+    }
+
+    /**
+     * Cuts a reason that is too long for the node.
+     *
+     * @param list<string|int> $options
+     */
+    private function tell(string $command, string $target, array $options): void
+    {
+        try {
+            $this->client->tell($command, $target, $options);
+        } catch (Refused $e) {
+            $this->tell($command, $target, Reason::shortened($options, $e) ?? throw $e);
         }
     }
 
@@ -187,19 +254,6 @@ final class Consumer
         $old = $error instanceof Refused && $error->class() === 'BADID'; // it takes the word RESULT for an id
         $why = $old ? 'a node of version 0.2 takes no results' : $error->getMessage();
         $this->log->error('a job is acknowledged without its result', ['error' => $why] + $job->context());
-    }
-
-    private function repeatAcknowledgement(): void
-    {
-        if ($this->unacknowledged === null) {
-            return;
-        }
-        try {
-            $this->client->tell('ACKJOB', $this->unacknowledged);
-        } catch (Refused $e) { // it must not keep the worker from other jobs
-            $this->log->error('the broker refused a late acknowledgement', ['error' => $e->getMessage()]);
-        }
-        $this->unacknowledged = null;
     }
 
     /** Returns the pause after this one, in seconds. */

@@ -4,6 +4,9 @@ declare(strict_types=1);
 
 namespace Disqo;
 
+use Generator;
+use LogicException;
+
 /** The options with which a worker reports a failed job. */
 final class Failure
 {
@@ -24,6 +27,15 @@ final class Failure
             return self::reason($reason);
         }
         return ['DELAY', (int) min(2 ** ($tries - 1), self::LONGEST_PAUSE), ...self::reason($reason)];
+    }
+
+    /** Returns what a handler has returned, unless that is work which has not run. */
+    public static function unlessFinished(mixed $returned): mixed
+    {
+        if ($returned instanceof Generator) {
+            throw new LogicException('the handler returned a generator, which nothing runs: remove its yield');
+        }
+        return $returned;
     }
 
     /** @return list<string> the option REASON of NACK and BURY */

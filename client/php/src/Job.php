@@ -8,6 +8,7 @@ namespace Disqo;
 final class Job
 {
     private mixed $result = null;
+    private bool $sawLoss = false;
 
     /**
      * @param int $tries earlier deliveries that failed or whose lease ran out; the loss of a node does not count
@@ -40,10 +41,20 @@ final class Job
         return "$this->id:$this->token";
     }
 
-    /** Whether another worker may have the job by now. A long handler can ask, and throw to end early. */
+    /**
+     * Whether another worker may have the job by now. A long handler can ask, and end early. Once it has got true, the
+     * job goes back however the handler ends.
+     */
     public function isLost(): bool
     {
-        return $this->lease->isLost($this->delivery());
+        $this->sawLoss = $this->sawLoss || $this->lease->isLost($this->delivery());
+        return $this->sawLoss;
+    }
+
+    /** Whether isLost() has returned true. */
+    public function sawLoss(): bool
+    {
+        return $this->sawLoss;
     }
 
     /**

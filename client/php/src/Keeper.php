@@ -15,6 +15,7 @@ final class Keeper
     private const SHORTEST = 1.0;
     private const AGAIN = 0.2; // after an error
     private const PARTS = 3;
+    private const CHECK_WORKER = 1.0; // seconds between checks that the worker exists
 
     private Client $client; // its settings come before the first job
     private ?string $id = null;
@@ -28,21 +29,27 @@ final class Keeper
      * @param resource $input
      * @param resource $output
      * @param bool $held whether it is no failure if the worker is killed
+     * @param ?int $worker its process ID. A child of the worker can keep the input open after the worker's end
      */
     public function __construct(
         private $input,
         private $output,
         private readonly bool $held,
+        private readonly ?int $worker = null,
     ) {
     }
 
-    /** Works until the input ends. */
+    /** Works until the input or the worker ends. */
     public function run(): void
     {
-        $this->say('ready');
         while (true) {
             if (!$this->hasInput()) {
-                $this->beat();
+                if ($this->workerIsGone()) {
+                    break;
+                }
+                if (Clock::now() >= ($this->next ?? INF)) {
+                    $this->beat();
+                }
                 continue;
             }
             $line = fgets($this->input);
@@ -79,11 +86,17 @@ final class Keeper
     {
         $ready = [$this->input];
         $none = null;
-        if ($this->next === null) {
-            return (bool) stream_select($ready, $none, $none, null);
-        }
-        $wait = max(0, $this->next - Clock::now());
+        $wait = max(0, min(($this->next ?? INF) - Clock::now(), self::CHECK_WORKER));
         return (bool) stream_select($ready, $none, $none, (int) $wait, (int) (fmod($wait, 1) * 1e6));
+    }
+
+    private function workerIsGone(): bool
+    {
+        if ($this->worker === null || !function_exists('posix_kill')) {
+            return false;
+        }
+        $isZombie = str_contains((string) @file_get_contents("/proc/$this->worker/status"), "State:\tZ");
+        return $isZombie || !posix_kill($this->worker, 0);
     }
 
     private function beat(): void

@@ -8,11 +8,13 @@ use WeakReference;
 
 /**
  * Keeps a job from other workers while its handler runs. PHP has no threads, and runs no signal handler while it waits
- * in a system call. So another process renews the lease: see Keeper. It ends with this one.
+ * in a system call. So another process renews the lease: see Keeper. It ends with this one, but is
+ * not its child, so that the application's pcntl_wait() does not see it.
  *
- * What they say to each other is lines. The other process says "ready" first. This one sends the settings of its client
- * as JSON when they are new, names the job to hold and its tries, or sends an empty line to release it. The other one
- * answers the empty line with the seconds that are left of the lease. It says "lost" when the lease is lost.
+ * What they say to each other is lines. The other process says "ready" first, then "detached" or, without pcntl,
+ * "attached". This one sends the settings of its client as JSON when they are new, names the job to hold and its tries,
+ * or sends an empty line to release it. The other one answers the empty line with the seconds that are left of the
+ * lease. It says "lost" when the lease is lost.
  *
  * If this process ends while it has a job, the other one sends a NACK. For a held job that is no failure, unless the
  * handler has ended the process: then this one says "failed" first.
@@ -55,7 +57,7 @@ final class Lease
     /** Call it before asking for a job: on a busy machine, a short lease is over before PHP has started. */
     public function prepare(): void
     {
-        if ($this->process === null || !proc_get_status($this->process)['running']) {
+        if ($this->owner !== getmypid() || $this->hasEnded()) {
             $this->start();
         }
     }
@@ -104,12 +106,28 @@ final class Lease
         if ($id !== $this->id) {
             return true;
         }
-        $ready = [$this->pipes[1]];
-        $none = null;
-        if (!$this->lost && @stream_select($ready, $none, $none, 0) === 1) {
+        if (!$this->lost && $this->owner === getmypid() && $this->hasOutput()) {
             $this->lost = in_array(fgets($this->pipes[1]), ["lost\n", false], true); // false: the process is gone
         }
         return $this->lost;
+    }
+
+    private function hasOutput(): bool
+    {
+        $ready = [$this->pipes[1]];
+        $none = null;
+        return @stream_select($ready, $none, $none, 0) === 1;
+    }
+
+    /** Whether the other process is gone. It skips a "lost" about the previous job. */
+    private function hasEnded(): bool
+    {
+        while ($this->hasOutput()) {
+            if (fgets($this->pipes[1]) === false) {
+                return true;
+            }
+        }
+        return false;
     }
 
     /** The process ends by itself. Its connection is still open, so the job does not return before the failure. */
@@ -122,8 +140,11 @@ final class Lease
 
     private function start(): void
     {
+        if (!function_exists('proc_open')) {
+            throw new DisqoException('a worker needs proc_open to renew leases: remove it from disable_functions');
+        }
         $pipes = [];
-        $command = [PHP_BINARY, __DIR__ . '/keep.php', ...($this->held ? ['held'] : [])];
+        $command = [PHP_BINARY, __DIR__ . '/keep.php', (string) getmypid(), ...($this->held ? ['held'] : [])];
         $process = proc_open($command, [['pipe', 'r'], ['pipe', 'w'], ['file', 'php://stderr', 'a']], $pipes);
         if ($process === false) {
             throw new DisqoException('cannot start the process that renews leases: ' . implode(' ', $command));
@@ -133,6 +154,10 @@ final class Lease
             proc_close($process);
             throw new DisqoException('the process that renews leases does not start; try: ' . implode(' ', $command));
         }
+        if (fgets($pipes[1]) === "detached\n") {
+            self::reap($process);
+        }
+        $this->id = null;
         $this->process = $process;
         $this->pipes = [$pipes[0], $pipes[1]];
         $this->settings = [];
@@ -140,6 +165,19 @@ final class Lease
         if ($this->held) {
             $lease = WeakReference::create($this);
             register_shutdown_function(static fn () => $lease->get()?->fail());
+        }
+    }
+
+    /**
+     * Waits for the child that has forked the other process. proc_close() would also close the pipes.
+     *
+     * @param resource $process
+     */
+    private static function reap($process): void
+    {
+        $until = Clock::now() + self::START_TIME;
+        while (proc_get_status($process)['running'] && Clock::now() < $until) {
+            Clock::sleep(0.001);
         }
     }
 

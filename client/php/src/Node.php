@@ -7,19 +7,34 @@ namespace Disqo;
 use Closure;
 use Redis;
 use RedisException;
+use Throwable;
 use WeakMap;
 
 /** A node of the cluster, and the connection to it. */
 final class Node
 {
     /** Seconds until a node that does not know an option of GETJOB is asked again: it may have been upgraded. */
-    private const ASK_AGAIN = 10.0;
+    private const ASK_AGAIN = 60.0;
 
-    /** Seconds until the name of a worker's connection is checked again: phpredis reconnects without telling. */
-    private const NAME_AGAIN = 1.0;
+    /** phpredis has no special error for a timeout, so a failure after this share of the time limit counts as one. */
+    private const TIMEOUT_SHARE = 0.9;
 
-    /** How many times in a row the node did not answer. */
+    /** The node that must answer at a discovered address; null at a configured one. */
+    public ?string $expectedId = null;
+
+    /** @var list<string> at a discovered address, the certificate may also be for one of their hosts */
+    public array $configuredAddresses = [];
+
+    /** The reply to the last greeting; null if the node has refused HELLO. */
+    public mixed $hello = null;
+
+    /** Whether the last attempt has timed out, and whether its connection broke before that. */
+    public bool $timedOut = false;
+    public bool $broke = false;
+
+    /** How many times in a row the node did not answer, and how many of those were timeouts. */
     public int $failures = 0;
+    public int $timeouts = 0;
 
     /** Do not use the node before this time, in seconds of Clock. */
     public float $notUntil = 0.0;
@@ -35,8 +50,14 @@ final class Node
     /** The connection that no command uses: see setAside(). */
     private ?Redis $aside = null;
 
-    /** @var WeakMap<Redis, float> when the name of a connection is checked again, in seconds of Clock */
-    private readonly WeakMap $nameAt;
+    /** @var WeakMap<Redis, true> the connections that name() has seen */
+    private readonly WeakMap $named;
+
+    /** The process that has opened the connections. */
+    private int $owner = 0;
+
+    /** @var list<Redis> connections of a parent process. Closing one would end the parent's TLS session */
+    private static array $inherited = [];
 
     /**
      * @param ?array<string, mixed> $tls PHP's SSL context options; null: no TLS
@@ -50,7 +71,39 @@ final class Node
         private readonly float $connectTimeout,
         private readonly ?string $name = null,
     ) {
-        $this->nameAt = new WeakMap();
+        $this->named = new WeakMap();
+    }
+
+    public function __destruct()
+    {
+        $this->leaveInherited();
+    }
+
+    public function isAvoided(): bool
+    {
+        return $this->notUntil > Clock::now();
+    }
+
+    /** Makes sure that this process has a connection, and returns whether it is new. A step may take $limit seconds. */
+    public function connect(float $limit): bool
+    {
+        $this->leaveInherited();
+        $this->timedOut = $this->broke = false;
+        if ($this->redis !== null) {
+            return false;
+        }
+        $redis = $this->open(min($limit, $this->connectTimeout));
+        try {
+            $this->greet($redis, $limit);
+        } catch (Unanswered $e) {
+            throw new Unreachable('no connection', 0, $e->getPrevious());
+        } catch (Refused $e) {
+            throw $this->expectedId === null ? $e : new Unreachable($e->getMessage(), 0, $e);
+        }
+        $this->redis = $redis;
+        $this->unknown = [];
+        $this->listAt = Clock::now() + Nodes::LIST_AGAIN;
+        return true;
     }
 
     /**
@@ -60,7 +113,13 @@ final class Node
      */
     public function call(array $words, float $limit): mixed
     {
-        return $this->run(fn (Redis $redis): mixed => $redis->rawCommand(...$words), $limit);
+        try {
+            return $this->run(fn (Redis $redis): mixed => $redis->rawCommand(...$words), $limit);
+        } catch (Refused $e) { // version 0.4 does not know LOCAL, and covers one node without it
+            $local = end($words) === 'LOCAL' && in_array($words[0], ['SHOW', 'QPEEK', 'JSCAN'], true);
+            $unknown = preg_match('/^ERR (syntax error|wrong number of arguments)/', $e->getMessage()) === 1;
+            return $local && $unknown ? $this->call(array_slice($words, 0, -1), $limit) : throw $e;
+        }
     }
 
     /**
@@ -75,8 +134,8 @@ final class Node
     }
 
     /**
-     * Runs a GETJOB. If its first option is WITHTRIES, it leaves out what an old node does not know: WITHKICKS in
-     * version 0.3, and also WITHTRIES in 0.2.
+     * Runs a GETJOB. If its first option is WITHTRIES, it leaves out what an old node does not know: LOCAL in
+     * version 0.4, also WITHKICKS in 0.3, and also WITHTRIES in 0.2.
      *
      * @param list<string|int> $words
      */
@@ -92,8 +151,8 @@ final class Node
             try {
                 return $this->call([...array_diff($words, array_keys($this->unknown)), ...$queues], $limit);
             } catch (Refused $e) {
-                $named = preg_match("/^ERR syntax error: '(WITHTRIES|WITHKICKS)'/", $e->getMessage(), $option) === 1;
-                if (!$named || isset($this->unknown[$option[1]])) {
+                $named = preg_match("/^ERR syntax error: '(WITHTRIES|WITHKICKS|LOCAL)'/", $e->getMessage(), $option);
+                if ($named !== 1 || isset($this->unknown[$option[1]])) {
                     throw $e;
                 }
                 $this->unknown[$option[1]] = Clock::now() + self::ASK_AGAIN;
@@ -110,6 +169,10 @@ final class Node
      */
     public function batch(array $commands, float $limit): array
     {
+        if (count($commands) === 1) { // this saves a round trip
+            $this->probe();
+            return [$this->call($commands[0], $limit)];
+        }
         try {
             $this->call(['MULTI'], Client::ANSWER_TIME); // alone, as each reply in a pipeline has the time limit
             $this->run(function (Redis $redis) use ($commands): void {
@@ -119,18 +182,11 @@ final class Node
                 }
                 $pipeline->exec();
             }, Client::ANSWER_TIME);
-        } catch (DisqoException $e) {
+        } catch (Throwable $e) {
             $this->redis = null; // it may be inside MULTI
             throw $e instanceof Unanswered ? new Unreachable('no connection', 0, $e->getPrevious()) : $e;
         }
-        return $this->run(function (Redis $redis): mixed {
-            $redis->setOption(Redis::OPT_MAX_RETRIES, 0); // a new connection would not know the batch
-            try {
-                return $redis->rawCommand('EXEC');
-            } finally {
-                $redis->setOption(Redis::OPT_MAX_RETRIES, 1);
-            }
-        }, $limit);
+        return $this->call(['EXEC'], $limit);
     }
 
     /** Lets no command use the current connection until the next call. They get the one that was set aside before. */
@@ -139,14 +195,26 @@ final class Node
         [$this->redis, $this->aside] = [$this->aside, $this->redis];
     }
 
+    /** Throws Unreachable if the connection has broken, or the node has frozen, since the last command. */
+    private function probe(): void
+    {
+        try {
+            $this->call(['PING'], Client::ANSWER_TIME);
+        } catch (Unanswered $e) {
+            throw new Unreachable('no connection', 0, $e->getPrevious());
+        } catch (Refused) {
+            return; // that is an answer too
+        }
+    }
+
     /** Names the connection, unless it has a name. Each reply may take $limit seconds. */
     private function name(float $limit): void
     {
-        $this->redis ??= $this->open();
-        if (Clock::now() < ($this->nameAt[$this->redis] ?? 0.0)) {
+        $this->connect($this->connectTimeout);
+        if (isset($this->named[$this->redis])) {
             return;
         }
-        $this->nameAt[$this->redis] = Clock::now() + self::NAME_AGAIN;
+        $this->named[$this->redis] = true;
         try {
             if (!is_string($this->call(['CLIENT', 'GETNAME'], $limit))) {
                 $this->call(['CLIENT', 'SETNAME', $this->name ?? ProcessName::get()], $limit);
@@ -159,55 +227,108 @@ final class Node
     /** @param Closure(Redis): mixed $command */
     private function run(Closure $command, float $limit): mixed
     {
-        $this->redis ??= $this->open();
-        $this->redis->setOption(Redis::OPT_READ_TIMEOUT, $limit);
-        return $this->execute($this->redis, $command);
+        $this->connect($this->connectTimeout);
+        return $this->execute($this->redis, $command, $limit);
     }
 
-    private function open(): Redis
+    private function leaveInherited(): void
     {
-        $colon = (int) strrpos($this->address, ':');
-        $host = trim(substr($this->address, 0, $colon), '[]');
-        $port = (int) substr($this->address, $colon + 1);
-        $context = $this->tls === null ? [] : ['stream' => $this->tls];
-        $limit = $this->connectTimeout;
-        $this->unknown = [];
-        $redis = new Redis();
-        try {
-            @$redis->connect($this->tls === null ? $host : "tls://$host", $port, $limit, null, 0, $limit, $context);
-        } catch (RedisException $e) {
-            throw new Unreachable('no connection', 0, $e);
+        if ($this->owner !== getmypid()) {
+            array_push(self::$inherited, ...array_filter([$this->redis, $this->aside]));
+            $this->redis = $this->aside = null;
+            $this->owner = getmypid();
         }
-        $redis->setOption(Redis::OPT_REPLY_LITERAL, true);
-        $redis->setOption(Redis::OPT_MAX_RETRIES, 1); // reconnects before a command is sent, never after it
+    }
+
+    /** PHP checks a certificate against one name, so each acceptable name takes a connection of its own. */
+    private function open(float $limit): Redis
+    {
+        $host = ($this->tls === null ? '' : 'tls://') . self::host($this->address);
+        $port = (int) substr((string) strrchr($this->address, ':'), 1);
+        foreach ($this->contexts() as $context) {
+            $redis = new Redis();
+            $start = Clock::now();
+            try {
+                if (Quietly::run(fn (): bool => $redis->connect($host, $port, $limit, null, 0, 0, $context), $why)) {
+                    $redis->setOption(Redis::OPT_REPLY_LITERAL, true);
+                    $redis->setOption(Redis::OPT_MAX_RETRIES, 0); // a hidden reconnect would skip the greeting
+                    return $redis;
+                }
+            } catch (RedisException $e) {
+                $why ??= $e->getMessage();
+            }
+            $this->timedOut = Clock::now() - $start >= $limit * self::TIMEOUT_SHARE;
+            if ($this->timedOut) {
+                break;
+            }
+        }
+        throw new Unreachable('no connection', 0, new RedisException($why ?? 'the TLS handshake failed'));
+    }
+
+    /** @return non-empty-array<array<string, mixed>> the contexts of phpredis with which to try connecting */
+    private function contexts(): array
+    {
+        if ($this->tls === null) {
+            return [[]];
+        }
+        $names = isset($this->tls['peer_name'])
+            ? [$this->tls['peer_name']]
+            : array_unique(array_map(self::host(...), [...$this->configuredAddresses, $this->address]));
+        return array_map(fn (string $name): array => ['stream' => ['peer_name' => $name] + $this->tls], $names);
+    }
+
+    private static function host(string $address): string
+    {
+        return trim(substr($address, 0, (int) strrpos($address, ':')), '[]');
+    }
+
+    /** Logs in, and checks that the right node answers. A frozen node still accepts connections. */
+    private function greet(Redis $redis, float $limit): void
+    {
         if ($this->password !== null) {
-            $this->execute($redis, fn (): bool => $redis->auth([$this->user ?? 'default', $this->password]));
+            $logIn = fn (): mixed => $redis->rawCommand('AUTH', $this->user ?? 'default', $this->password);
+            $this->execute($redis, $logIn, $limit);
         }
-        return $redis;
+        try {
+            $this->hello = $this->execute($redis, fn (): mixed => $redis->rawCommand('HELLO'), $limit);
+        } catch (Refused $e) {
+            if (Remedy::for($e) === Remedy::OtherNode || $e->class() === 'DENIED') {
+                throw $e;
+            }
+            $this->hello = null; // it may be disabled
+        }
+        if ($this->expectedId !== null && ($this->hello[1] ?? null) !== $this->expectedId) {
+            throw new Unreachable("node $this->expectedId is not at this address; behind a tunnel, turn discover off");
+        }
     }
 
     /** @param Closure(Redis): mixed $command */
-    private function execute(Redis $redis, Closure $command): mixed
+    private function execute(Redis $redis, Closure $command, float $limit): mixed
     {
+        $start = Clock::now();
+        $current = $this->redis;
+        $this->redis = null; // so an exception, also one from a signal handler, leaves no unread reply behind
+        $redis->setOption(Redis::OPT_READ_TIMEOUT, $limit);
         $redis->clearLastError();
         try {
-            $reply = @$command($redis); // a broken connection also raises notices, which frameworks throw
+            $reply = Quietly::run(fn (): mixed => $command($redis), $warning);
+            if ($warning !== null && !$reply && $redis->getLastError() === null) {
+                throw new RedisException($warning); // after a failed write, phpredis only returns false
+            }
         } catch (RedisException $e) {
             if (trim($e->getMessage()) !== trim((string) $redis->getLastError())) { // it is not a reply of the broker
-                $this->redis = null;
+                $this->timedOut = Clock::now() - $start >= $limit * self::TIMEOUT_SHARE;
+                $this->broke = !$this->timedOut;
                 throw new Unanswered('no reply, so it is not known whether the command was executed', 0, $e);
             }
         }
         $error = $redis->getLastError();
-        if ($error === null) {
-            return $reply;
+        $refused = $error === null ? null : new Refused($error);
+        if ($refused !== null && Remedy::for($refused) === Remedy::OtherNode) {
+            // The connection is closed, so that a load balancer can choose another node.
+            throw $refused->class() === 'ERR' ? $refused : new Unreachable($error);
         }
-        if (str_starts_with($error, 'LEAVING ') || str_starts_with($error, 'LOADING ')) {
-            throw new Unreachable($error); // another node may take the command
-        }
-        if (str_starts_with($error, 'ERR max number of clients')) {
-            $this->redis = null; // the node closes the connection
-        }
-        throw new Refused($error);
+        $this->redis = $current;
+        return $refused === null ? $reply : throw $refused;
     }
 }

@@ -13,8 +13,15 @@ final class Nodes
     private const FIRST_PAUSE = 0.1;
     private const LONGEST_PAUSE = 10.0;
 
+    /** A node that has timed out is avoided so many times as long as it was waited for, up to so many seconds. */
+    private const WAIT_FACTOR = 10;
+    private const LONGEST_TIMEOUT_PAUSE = 45.0;
+
     /** Seconds until a node is asked for the others again: they are added and replaced while a client runs. */
-    private const LIST_AGAIN = 10.0;
+    public const LIST_AGAIN = 10.0;
+
+    /** @var array<string, AvoidMark> the marks that this client has seen or set, by address */
+    private array $marks = [];
 
     /** @var array<string, Node> by address */
     private array $list = [];
@@ -25,24 +32,50 @@ final class Nodes
     /**
      * @param list<string> $given the addresses from the user; these stay in the list
      * @param Closure(string): Node $create
+     * @param bool $discover whether the addresses that HELLO names are used
      */
-    public function __construct(private readonly array $given, private readonly Closure $create)
-    {
+    public function __construct(
+        private readonly array $given,
+        private readonly Closure $create,
+        private readonly bool $discover = true,
+    ) {
         $this->update($given);
     }
 
+    /** Takes a reply to HELLO: 1, the node's own id, then id, host, port and priority of each node. */
+    public function learn(mixed $hello): void
+    {
+        if (!is_array($hello)) {
+            return;
+        }
+        $this->alone = count($hello) === 3;
+        $ids = array_intersect($this->discovered(), [$hello[1]]); // the last node of a cluster stays known
+        foreach (array_slice($hello, 2) as [$id, $host, $port]) {
+            if ($host !== '' && $this->discover && !$this->alone) {
+                $ids[(str_contains($host, ':') ? "[$host]" : $host) . ":$port"] = $id;
+            }
+        }
+        $this->update(array_keys($ids), $ids);
+    }
+
     /**
-     * Adds the nodes that HELLO has named. It removes the others, unless they work or the user gave them.
+     * Adds the named nodes. It removes the others, unless the user gave them.
      *
      * @param list<string> $named
+     * @param array<string, string> $ids the nodes that must answer, by address
      */
-    public function update(array $named): void
+    public function update(array $named, array $ids = []): void
     {
         foreach ($named as $address) {
-            $this->list[$address] ??= ($this->create)($address);
+            $this->list[$address] ??= $this->node($address);
+            if (!in_array($address, $this->given, true)) {
+                $this->list[$address]->expectedId = $ids[$address] ?? null;
+                $this->list[$address]->configuredAddresses = $this->given;
+            }
         }
         $stay = array_flip([...array_values($this->given), ...array_values($named)]);
-        $this->list = array_filter($this->list, fn (Node $n): bool => $n->listAt > 0 || isset($stay[$n->address]));
+        $this->list = array_filter($this->list, fn (Node $n): bool => isset($stay[$n->address]));
+        $this->marks = array_intersect_key($this->marks, $this->list);
     }
 
     /** @return list<string> */
@@ -51,28 +84,52 @@ final class Nodes
         return array_map('strval', array_keys($this->list));
     }
 
+    /** @return array<string, string> the ids of the discovered nodes, by address */
+    public function discovered(): array
+    {
+        return array_filter(array_column($this->list, 'expectedId', 'address'));
+    }
+
+    /** @return non-empty-list<Node> the configured nodes, then the discovered ones, then those that are avoided */
+    public function inOrder(): array
+    {
+        $rank = fn (Node $n): array => [$n->isAvoided(), $n->isAvoided() && $n->timedOut, $n->expectedId !== null];
+        $list = array_values($this->list);
+        usort($list, fn (Node $a, Node $b): int => $rank($a) <=> $rank($b));
+        return $list;
+    }
+
     /**
-     * Returns the nodes that may be used now. If there are none, it returns the one whose turn is next.
+     * Returns the nodes that are not avoided. If there are none, it returns the one whose turn is next.
      *
      * @return non-empty-list<Node>
      */
     public function usable(): array
     {
-        $now = Clock::now();
-        $usable = array_filter($this->list, fn (Node $n): bool => $n->notUntil <= $now);
-        if ($usable !== []) {
-            return array_values($usable);
-        }
-        $list = array_values($this->list);
-        usort($list, fn (Node $a, Node $b): int => $a->notUntil <=> $b->notUntil);
-        return [$list[0]];
+        $list = $this->inOrder();
+        return array_values(array_filter($list, fn (Node $n): bool => !$n->isAvoided())) ?: [$list[0]];
     }
 
-    /** Notes that a node did not answer, and moves it to the end. Returns for how many seconds it is not used. */
-    public function lost(Node $node): float
+    /** Renews the mark of a node that has timed out before, so that other processes leave the attempt to this one. */
+    public function trying(Node $node): void
     {
-        $wait = min(self::FIRST_PAUSE * 2 ** min($node->failures, 10), self::LONGEST_PAUSE);
-        $wait *= random_int(50, 150) / 100;
+        ($this->marks[$node->address] ?? null)?->set();
+    }
+
+    /**
+     * Notes that a node has failed, and moves it to the end. Returns for how many seconds it is avoided.
+     *
+     * @param float $waited seconds until it timed out; 0 after any other failure
+     */
+    public function lost(Node $node, float $waited = 0.0): float
+    {
+        $growth = 2 ** min($node->failures, 10);
+        $wait = min(self::FIRST_PAUSE * $growth, self::LONGEST_PAUSE) * random_int(50, 150) / 100;
+        if ($waited > 0) {
+            $wait = min($waited * self::WAIT_FACTOR * ++$node->timeouts, self::LONGEST_TIMEOUT_PAUSE);
+            $this->marks[$node->address] = new AvoidMark($node->address);
+            $this->marks[$node->address]->set();
+        }
         $node->failures++;
         $node->notUntil = Clock::now() + $wait;
         $node->listAt = 0.0;
@@ -83,12 +140,28 @@ final class Nodes
     /** Notes that a node works. Returns whether it should be asked for the other nodes. */
     public function answered(Node $node): bool
     {
-        $node->failures = 0;
+        ($this->marks[$node->address] ?? null)?->clear();
+        unset($this->marks[$node->address]);
+        $node->failures = $node->timeouts = 0;
         $node->notUntil = 0.0;
         if ($node->listAt > Clock::now()) {
             return false;
         }
         $node->listAt = Clock::now() + self::LIST_AGAIN;
         return true;
+    }
+
+    /** Returns a new node, which is avoided if it has just timed out for another process. */
+    private function node(string $address): Node
+    {
+        $node = ($this->create)($address);
+        $mark = new AvoidMark($address);
+        $left = $mark->secondsLeft();
+        if ($left !== null) {
+            $this->marks[$address] = $mark;
+            $node->timedOut = true;
+            $node->notUntil = Clock::now() + $left;
+        }
+        return $node;
     }
 }

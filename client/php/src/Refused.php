@@ -19,10 +19,15 @@ final class Refused extends DisqoException
         return preg_match('/^(OLDNODE|BADID|ERR syntax error)/', $this->getMessage()) === 1;
     }
 
-    /** Whether the node is only short of something, so that the same command may work later or at another node. */
+    /** Whether the cause is the state of a node, so that the same command may work later or at another node. */
     public function isTransient(): bool
     {
-        return in_array($this->class(), ['OOM', 'TRYAGAIN', 'MISCONF'], true)
-            || preg_match('/^ERR .*(max number of clients|as max-queues allows)/', $this->getMessage()) === 1;
+        return in_array(Remedy::for($this), [Remedy::OtherNode, Remedy::RepeatHere, Remedy::OtherNodeUnlessProducer]);
+    }
+
+    /** Whether the command may have been executed all the same, as after NOREPL or the failure of the leader. */
+    public function mayHaveRun(): bool
+    {
+        return Remedy::for($this) === Remedy::RepeatWithKey;
     }
 }

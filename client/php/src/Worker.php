@@ -8,6 +8,7 @@ use Closure;
 use InvalidArgumentException;
 use Psr\Log\LoggerInterface;
 use Throwable;
+use WeakReference;
 
 /**
  * Gets jobs and calls a function for each, one at a time. Run more processes to do more at once.
@@ -19,7 +20,6 @@ final class Worker
 {
     /** The longest wait of a GETJOB in seconds, and so of a worker that stops. */
     private const FETCH_TIME = 2.0;
-    private const FIRST_PAUSE = 0.1;
 
     /** The priority of a job if the producer gives none. */
     private const USUAL_PRIORITY = 1024;
@@ -28,6 +28,12 @@ final class Worker
     private readonly Log $log;
     private bool $stopping = false;
     private bool $handling = false;
+
+    /** When the time to stop is over, in seconds of Clock. */
+    private float $stopAt = INF;
+
+    /** What was thrown in the running handler, which may have caught it. */
+    private ?Stopped $stopped = null;
 
     /**
      * @param list<string> $queues in order of preference: a backlog in the first one holds up the others
@@ -54,7 +60,9 @@ final class Worker
         }
         $this->queues = array_values(array_unique($queues));
         $this->log = new Log($log);
-        $this->consumer = new Consumer($client, $this->log, $held);
+        $worker = WeakReference::create($this); // a cycle would keep the process that renews leases alive
+        $waits = static fn (): bool => Clock::now() < $worker->get()->stopAt;
+        $this->consumer = new Consumer($client, $this->log, $held, $waits);
     }
 
     /**
@@ -64,12 +72,16 @@ final class Worker
     public function run(): void
     {
         $this->stopping = false;
+        $this->stopAt = INF;
+        $wasAsync = pcntl_async_signals(true);
         $before = $this->listen();
         try {
             $this->work();
+            $this->consumer->flush($this->stopAt);
         } finally {
             pcntl_alarm(0);
             array_map('pcntl_signal', array_keys($before), $before);
+            pcntl_async_signals($wasAsync);
         }
     }
 
@@ -78,6 +90,7 @@ final class Worker
     {
         if (!$this->stopping) {
             $this->stopping = true;
+            $this->stopAt = Clock::now() + $this->stopTime;
             pcntl_alarm(max(1, $this->stopTime));
         }
     }
@@ -87,25 +100,23 @@ final class Worker
     {
         $alarm = function (): void {
             if ($this->handling) {
-                throw new Stopped('the worker stops');
+                throw $this->stopped = new Stopped('the worker stops');
             }
         };
-        pcntl_async_signals(true);
         $before = [];
         foreach ([SIGTERM => $this->stop(...), SIGINT => $this->stop(...), SIGALRM => $alarm] as $signal => $handler) {
-            $before[$signal] = pcntl_signal_get_handler($signal);
-            pcntl_signal($signal, $handler);
+            $before[$signal] = Fork::handleSignal($signal, $handler);
         }
         return $before;
     }
 
     private function work(): void
     {
-        $pause = self::FIRST_PAUSE;
+        $pause = Backoff::FIRST_PAUSE;
         while (!$this->stopping) {
             try {
                 $job = $this->consumer->next($this->queues, self::FETCH_TIME);
-                $pause = self::FIRST_PAUSE;
+                $pause = Backoff::FIRST_PAUSE;
             } catch (Unanswered | Unreachable) { // the client has logged it
                 Clock::sleep($pause);
                 $pause = Consumer::longer($pause);
@@ -138,9 +149,9 @@ final class Worker
         $took = Clock::now() - $start;
         match (true) {
             $error === null => $this->consumer->complete($job),
-            $error instanceof Stopped => $this->consumer->finish($job, 'NACK', 'FREE'),
             $error instanceof Postpone => $this->postpone($job, $error->seconds, $error->group),
             $error instanceof Retry => $this->retry($job, $error),
+            $error instanceof Stopped, $job->sawLoss() => $this->consumer->finish($job, 'NACK', 'FREE'),
             default => $this->fail($job, $error),
         };
         if ($this->done !== null) {
@@ -151,11 +162,13 @@ final class Worker
     private function call(Job $job): ?Throwable
     {
         try {
+            $this->stopped = null;
             $this->handling = true;
-            ($this->handle)($job);
-            return null;
+            Failure::unlessFinished(Fork::confine(fn () => ($this->handle)($job)));
+            return $job->sawLoss() ? new Stopped('the lease was lost') : $this->stopped;
         } catch (Throwable $e) {
-            return $e;
+            $chosen = $e instanceof Retry || $e instanceof Postpone; // it may save the progress of a stopped handler
+            return $chosen ? $e : $this->stopped ?? $e;
         } finally {
             $this->handling = false;
         }
@@ -187,7 +200,7 @@ final class Worker
     /** If the broker cannot change the job as asked, a new job replaces it. */
     private function retry(Job $job, Retry $retry): void
     {
-        if ($this->consumer->offer($job, 'NACK', ...$retry->options(Reason::of($retry->getMessage(), $retry)))) {
+        if ($this->consumer->offerRetry($job, $retry, $retry->options(Reason::of($retry->getMessage(), $retry)))) {
             return;
         }
         $shown = $this->client->show($job->id);

@@ -1,6 +1,6 @@
 <?php
 
-/** The process that Lease starts. Its argument is "held" if jobs are held. */
+/** The process that Lease starts. Its arguments are the process ID of the worker, and "held" if jobs are held. */
 
 declare(strict_types=1);
 
@@ -22,4 +22,8 @@ if (function_exists('pcntl_signal')) {
     }
 }
 
-(new Keeper(STDIN, STDOUT, isset($argv[1])))->run();
+$child = function_exists('pcntl_fork') ? pcntl_fork() : -1;
+if ($child <= 0) {
+    fwrite(STDOUT, $child === 0 ? "ready\ndetached\n" : "ready\nattached\n");
+    (new Keeper(STDIN, STDOUT, isset($argv[2]), (int) $argv[1]))->run();
+}

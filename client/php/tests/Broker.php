@@ -96,7 +96,7 @@ final class Broker
     public function do(string|int ...$words): mixed
     {
         $redis = new Redis();
-        @$redis->connect('127.0.0.1', $this->port, 1);
+        @$redis->connect('127.0.0.1', $this->port, 30);
         $redis->setOption(Redis::OPT_REPLY_LITERAL, true);
         return $redis->rawCommand(...$words);
     }

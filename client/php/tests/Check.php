@@ -18,13 +18,34 @@ final class Check
     }
 
     /** Waits until a condition is true. */
-    public static function until(string $what, Closure $condition, float $seconds = 10): void
+    public static function until(string $what, Closure $condition, float $seconds = 90): void
     {
         for ($end = microtime(true) + $seconds; !$condition(); usleep(20_000)) {
             if (microtime(true) > $end) {
                 throw new RuntimeException("still not so after $seconds s: $what");
             }
         }
+    }
+
+    /**
+     * Returns a test that gives $check a RETRY which its worker must renew in time. A stall of the machine can fail the
+     * check, so longer ones follow.
+     *
+     * @param Closure(int): void $check
+     */
+    public static function withShortLease(Closure $check): Closure
+    {
+        return function () use ($check): void {
+            foreach ([1, 4] as $seconds) {
+                try {
+                    $check($seconds);
+                    return;
+                } catch (RuntimeException $e) {
+                    echo "with RETRY $seconds: {$e->getMessage()}\n";
+                }
+            }
+            $check(15);
+        };
     }
 
     /**

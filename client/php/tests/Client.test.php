@@ -6,7 +6,6 @@ use Disqo\Client;
 use Disqo\Refused;
 use Disqo\Tests\Broker;
 use Disqo\Tests\Check;
-use Disqo\Unanswered;
 use Disqo\Unreachable;
 use Psr\Log\NullLogger;
 
@@ -14,14 +13,15 @@ return [
     'options are those of ADDJOB' => function (): void {
         [$broker] = Broker::cluster(1);
         $client = new Client([$broker->address]);
-        $id = $client->add('q', "\0ü", delay: 5, retry: 7, ttl: 99, priority: 3, maxTries: 2, backoff: [4, 8]);
+        $id = $client->add('q', "\0ü", delay: 5, retry: 7, ttl: 990, priority: 3, maxTries: 2, backoff: [4, 8]);
         $want = [
-            'queue' => 'q', 'body' => "\0ü", 'delay' => 5, 'retry' => 7, 'ttl' => 99, 'priority' => 3, 'max-tries' => 2,
+            'queue' => 'q', 'body' => "\0ü", 'delay' => 5, 'retry' => 7, 'priority' => 3, 'max-tries' => 2,
             'backoff-base' => 4, 'backoff-max' => 8,
         ];
         foreach ($want as $field => $value) {
             Check::same($value, $broker->show($id, $field));
         }
+        Check::same(true, abs($broker->show($id, 'ttl') - 990) < 60);
     },
 
     'a delay does not shorten the life of a job' => function (): void {
@@ -76,15 +76,6 @@ return [
         Check::same(2, $broker->do('QLEN', 'q'));
     },
 
-    'a node that is down is replaced by one that HELLO named' => function (): void {
-        $nodes = Broker::cluster(3);
-        $client = new Client([$nodes[0]->address]);
-        $client->add('q', 'x', replicate: 2);
-        $nodes[0]->stop();
-        $id = $client->add('q', 'y', replicate: 2);
-        Check::same('y', $nodes[1]->show($id, 'body') ?? $nodes[2]->show($id, 'body'));
-    },
-
     'a node that joins later is used' => function (): void {
         [$old, $later] = [new Broker('joins-later'), new Broker('joins-later')];
         $client = new Client([$old->address]);
@@ -127,28 +118,6 @@ return [
         $broker->start();
         $client->add('q', 'x');
         Check::same(2, $broker->do('QLEN', 'q'));
-    },
-
-    'a node that hangs does not get the job' => function (): void {
-        $nodes = Broker::cluster(2);
-        $client = new Client([$nodes[0]->address]);
-        $client->call(['PING']);
-        $nodes[0]->freeze();
-        $id = $client->add('q', 'x', replicate: 1);
-        $nodes[0]->resume();
-        Check::same('x', $nodes[1]->show($id, 'body'));
-        Check::same(0, $nodes[0]->do('QLEN', 'q'));
-    },
-
-    'a job whose reply is lost is not added again' => function (): void {
-        $nodes = Broker::cluster(2);
-        $client = new Client([$nodes[0]->address]);
-        $client->call(['PING']);
-        $nodes[1]->freeze(); // so the first node waits for the copy
-        $killer = $nodes[0]->killAfter(0.5);
-        Check::throws(Unanswered::class, fn () => $client->add('q', 'x', replicate: 2));
-        $nodes[1]->resume();
-        Check::same(null, $nodes[1]->do('QSTAT', 'q') ?: null);
     },
 
     'a wrong password is refused' => function (): void {

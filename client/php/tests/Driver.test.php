@@ -50,6 +50,19 @@ return [
         Check::throws(InvalidArgumentException::class, fn () => $connect($broker, ['keep' => '1 hour']));
     },
 
+    'totals cover all nodes, and only the queues with the prefix' => function () use ($connect, $payload): void {
+        $nodes = Broker::cluster(2);
+        $queue = $connect($nodes[0], ['prefix' => 'shop:', 'discover' => false]);
+        array_map(fn (string $name) => $queue->pushRaw($payload('a'), $name), ['a', 'a', 'b', 'c']);
+        foreach (['shop:d', 'shop:d', 'blog:a'] as $name) {
+            $nodes[1]->do('ADDJOB', $name, $payload('a'), 0, 'REPLICATE', 1, 'DELAY', 600);
+        }
+        $queue->pop('c');
+        Check::until('all jobs are counted', fn (): bool => [6, 3, 2, 1] === [
+            $queue->totalSize(), $queue->totalPendingSize(), $queue->totalDelayedSize(), $queue->totalReservedSize(),
+        ]);
+    },
+
     'empty queues do not wait' => function () use ($connect, $round, $polls, $aloneAndEmpty): void {
         $node = new Scripted($aloneAndEmpty);
         $round($connect($node), 'a', 'b');
@@ -76,13 +89,16 @@ return [
     },
 
     'the jobs of another node come in order of priority, without a gap' => function () use ($connect, $round): void {
-        [$far, $near] = Broker::cluster(2);
-        $add = fn (Broker $node, string $name): array =>
-            (new Client([$node->address]))->addMany($name, array_fill(0, 30, "{\"job\":\"$name\"}"), replicate: 1);
-        array_map($add, [$far, $near, $far], ['a', 'b', 'c']);
-        $queue = $connect($near);
-        $got = array_map(fn (): ?string => $round($queue, 'empty', 'a', 'b', 'c'), range(1, 90));
-        Check::same(str_repeat('a', 30) . str_repeat('b', 30) . str_repeat('c', 30), implode($got));
+        // pop() waits only a moment for other nodes, so a busy machine can spoil an attempt.
+        Check::until('all jobs come in order', function () use ($connect, $round): bool {
+            [$far, $near] = Broker::cluster(2);
+            $add = fn (Broker $node, string $name): array => (new Client([$node->address]))
+                ->addMany($name, array_fill(0, 30, "{\"job\":\"$name\"}"), replicate: 1);
+            array_map($add, [$far, $near, $far], ['a', 'b', 'c']);
+            $queue = $connect($near);
+            $got = array_map(fn (): ?string => $round($queue, 'empty', 'a', 'b', 'c'), range(1, 90));
+            return implode($got) === str_repeat('a', 30) . str_repeat('b', 30) . str_repeat('c', 30);
+        });
     },
 
     'the loss of a node is no attempt' => function () use ($connect, $payload): void {
@@ -90,7 +106,7 @@ return [
         $connect($lost, ['retry_after' => 1])->pushRaw($payload('a'));
         Check::until('the copy exists', fn (): bool => $other->do('JSCAN', 'BUSYLOOP')[1] !== []);
         $lost->kill();
-        Check::same(1, $connect($other, ['block_for' => 10])->pop()->attempts());
+        Check::same(1, $connect($other, ['block_for' => 60])->pop()->attempts());
     },
 
     'a released job goes to the end, with its id and attempts' => function () use ($connect, $payload): void {
@@ -113,9 +129,11 @@ return [
         for ($attempt = 1; $attempt <= 10; $attempt++) {
             $job = $queue->pop();
             Check::same($attempt, $job->attempts());
+            $released = microtime(true);
             $job->release(0);
         }
-        Check::same([0, 1], [$queue->pendingSize(), $queue->delayedSize()]);
+        Check::until('the job comes again', fn (): bool => $queue->pendingSize() === 1);
+        Check::same(true, microtime(true) - $released > 0.9);
     },
 
     'dates and intervals stand for seconds' => function () use ($connect): void {
@@ -222,6 +240,7 @@ return [
     'jobs are listed by state, each once' => function () use ($connect, $payload): void {
         class_exists(InspectedJob::class) || class_alias(Inspected::class, InspectedJob::class);
         [$first, $second] = Broker::cluster(2);
+        $second->do('CONFIG', 'SET', 'command-scope', 'cluster');
         $connect($first)->pushRaw($payload('foreign'));
         $queue = $connect($first, ['prefix' => 'p:']);
         $queue->pushRaw($payload('b', ['createdAt' => 1000]), 'other');

@@ -69,14 +69,13 @@ return [
             '/^GETJOB/' => "*1\r\n*7\r\n+q\r\n+D-05a0\r\n+x\r\n+token\r\n:7\r\n+tries\r\n:1",
             '/^SHOW/' => strtr("*20 $shown", [' ' => "\r\n"]),
             '/^NACK/' => '-OLDNODE upgrade it',
-            '/^(MULTI|ADDJOB)/' => '+OK',
-            '/^EXEC/' => "*1\r\n+id",
+            '/^ADDJOB/' => '+id',
             '/^ACKJOB/' => ':1',
         ]);
         $doOne(new Client([$node->address], log: new NullLogger()), 'q', fn () => throw new Postpone(100));
         Check::same([
             'ADDJOB q x 5000 GROUP ann DELAY 100 RETRY 7 TTL 86500 PRIORITY 5 MAXTRIES 2 BACKOFF 2 4 REPLICATE 1 '
-                . 'SYNC 1 KEEP 600 FOLLOWUP',
+                . 'SYNC 1 KEEP 600 UNIQUE D-05a0:0:successor FOR 3600 FOLLOWUP',
             'ACKJOB D-05a0:7',
         ], array_values(preg_grep('/^(ADD|ACK)JOB/', $node->commands->lines())));
     },

@@ -36,15 +36,17 @@ return [
 
     'delays, also of years' => function () use ($connect, $start): void {
         [$broker] = Broker::cluster(1);
-        [$queue, $record] = [$connect($broker, ['retry_after' => 1, 'ttl' => 10]), new Record()];
+        [$queue, $record] = [$connect($broker, ['ttl' => 600]), new Record()];
         Check::same(null, $queue->pop()); // the broker counts delayed jobs from the first worker on
-        $queue->later(2, new Task($record->file, 'soon', seconds: 2));
         $queue->later(new DateTime('+100 years'), new Task($record->file, 'late'));
         $queue->later(new DateInterval('P3Y'), new Task($record->file, 'later'));
-        Check::same([3, 3, 0], [$queue->size(), $queue->delayedSize(), $queue->pendingSize()]);
+        Check::same([2, 2, 0], [$queue->size(), $queue->delayedSize(), $queue->pendingSize()]);
+        $began = microtime(true);
+        $queue->later(2, new Task($record->file, 'soon'));
         $worker = $start($broker);
         Check::until('the first task is done', fn (): bool => $record->has('end soon'));
         Check::same(['begin soon 1', 'end soon'], $record->lines());
+        Check::same(true, microtime(true) - $began >= 1);
         Check::until('the others wait', fn (): bool => $queue->size() === 2);
     },
 
@@ -79,12 +81,13 @@ return [
     'a released job comes again, and counts its attempts' => function () use ($connect): void {
         [$broker] = Broker::cluster(1);
         $queue = $connect($broker, ['block_for' => 5]);
-        $queue->pushRaw('x');
+        $id = $queue->pushRaw('x');
         $queue->pop()->release();
         $job = $queue->pop();
         Check::same(2, $job->attempts());
-        $job->release(1);
+        $job->release(600);
         Check::same(1, $queue->delayedSize());
+        $broker->do('ENQUEUE', $id);
         $queue->pop()->delete();
         Check::same(0, $queue->size());
     },
@@ -92,7 +95,7 @@ return [
     'a killed worker: the task runs on another one' => function () use ($connect, $start): void {
         [$broker] = Broker::cluster(1);
         [$queue, $record] = [$connect($broker), new Record()];
-        $queue->push(new Task($record->file, 'a', seconds: 2, tries: 2));
+        $queue->push(new Task($record->file, 'a', tries: 2, awaits: 'begin a 2'));
         $first = $start($broker);
         Check::until('the task runs', fn (): bool => $record->has('begin a 1'));
         $first->end(SIGKILL);
@@ -103,7 +106,7 @@ return [
 
     'a timeout is an attempt' => function () use ($connect, $start): void {
         [$broker] = Broker::cluster(1);
-        [$queue, $record] = [$connect($broker, ['block_for' => 10]), new Record()];
+        [$queue, $record] = [$connect($broker, ['block_for' => 30]), new Record()];
         $queue->push(new Task($record->file, 'a', seconds: 60, tries: 2, timeout: 1));
         $worker = $start($broker);
         Check::until('the worker has ended itself', fn (): bool => !$worker->isRunning());
@@ -130,27 +133,28 @@ return [
         }
     },
 
-    'a task longer than RETRY runs once' => function () use ($connect, $start): void {
+    'a task longer than RETRY runs once' => Check::withShortLease(function (int $lease) use ($connect, $start): void {
         [$broker] = Broker::cluster(1);
-        [$queue, $record] = [$connect($broker, ['retry_after' => 1]), new Record()];
-        $queue->push(new Task($record->file, 'a', seconds: 3));
+        [$queue, $record] = [$connect($broker, ['retry_after' => $lease]), new Record()];
+        $queue->push(new Task($record->file, 'a', seconds: 3 * $lease));
         $workers = [$start($broker), $start($broker)];
         Check::until('no job is left', fn (): bool => $queue->size() === 0);
         Check::same(['begin a 1', 'end a'], $record->lines());
-    },
+    }),
 
     'a restarted broker needs no restarted worker' => function () use ($connect, $start): void {
         [$broker] = Broker::cluster(1);
         [$queue, $record] = [$connect($broker), new Record()];
-        $queue->push(new Task($record->file, 'a', seconds: 2));
+        $queue->push(new Task($record->file, 'a', awaits: 'restarted'));
         $worker = $start($broker);
         Check::until('the task runs', fn (): bool => $record->has('begin a 1'));
         $broker->stop();
         $broker->start();
+        Record::add($record->file, 'restarted');
         Check::until('the task is done', fn (): bool => $record->has('end a'));
         $queue->push(new Task($record->file, 'b'));
         Check::until('the next task is done', fn (): bool => $record->has('end b'));
-        Check::same(['begin a 1', 'end a', 'begin b 1', 'end b'], $record->lines());
+        Check::same(['begin a 1', 'restarted', 'end a', 'begin b 1', 'end b'], $record->lines());
         Check::same(true, $worker->isRunning());
     },
 

@@ -16,6 +16,7 @@ use Disqo\Tests\Check;
 use Disqo\Tests\Customer;
 use Disqo\Tests\Lines;
 use Disqo\Tests\Record;
+use Disqo\Tests\Process;
 use Disqo\Tests\Reporter;
 use Disqo\Tests\Scripted;
 use Disqo\Tests\Task;
@@ -55,6 +56,7 @@ $work = function (Closure $handler, string $queues = 'default', ?WorkerOptions $
     Call::$handler = $handler;
     $app = Container::getInstance();
     $worker = new Worker($app->make('queue'), $app->make('events'), new Reporter(), fn (): bool => false);
+    $app->instance('queue.worker', $worker);
     $worker->runNextJob('disqo', $queues, $options ?? new WorkerOptions(sleep: 0, maxTries: 9));
 };
 $throw = fn () => throw new LogicException('no');
@@ -183,15 +185,67 @@ return [
         Check::same([null, null, 1], [$broker->show($first, 'state'), $queue->pop(), $queue->delayedSize()]);
     },
 
-    'a paused queue takes a release, but no step of a chain' => function () use ($with, $work, $release): void {
+    'a paused queue takes a release, and a step of a chain waits' => function () use ($with, $work, $release): void {
         [$broker, $queue] = $with('default', 'MAXJOBS', 1);
         $id = $queue->push((new Call())->chain([new Call()]));
         $broker->do('PAUSE', 'default', 'in');
         $work($release);
         Check::same(['queued', 0], [$broker->show($id, 'state'), $broker->show($id, 'tries')]);
-        $work(fn () => null);
-        Check::same(['queued', 1], [$broker->show($id, 'state'), $broker->show($id, 'tries')]);
-        Check::same(true, str_contains($broker->show($id, 'reason'), 'PAUSED'));
+        $stop = fn () => Container::getInstance()->make('queue.worker')->shouldQuit = true;
+        $work($stop, options: new WorkerOptions(sleep: 0, maxTries: 2)); // even its last attempt goes back
+        Check::same(['queued', 0], [$broker->show($id, 'state'), $broker->show($id, 'tries')]);
+    },
+
+    'a step of a chain does not wait for memory' => function () use ($with, $work): void {
+        [$broker, $queue] = $with('default', 'KEEP', 600);
+        $id = $queue->push((new Call())->chain([new Call()]));
+        $work(fn () => $broker->do('CONFIG', 'SET', 'maxmemory', 1));
+        Check::same([1, 0], [$queue->size(), $broker->show($id, 'tries')]);
+        Check::same(true, in_array($broker->show($id, 'state'), ['active', 'queued'], true));
+    },
+
+    'a release at a full broker uses no try' => function () use ($with, $work, $release): void {
+        [$broker, $queue] = $with('default', 'MAXTRIES', 1);
+        $id = $queue->push(new Call());
+        $broker->do('CONFIG', 'SET', 'maxmemory', 1);
+        $work($release);
+        Check::same([1, 0], [$queue->size(), $broker->show($id, 'tries')]);
+    },
+
+    'a job that is released after delete() waits for memory' => function () use ($with, $work): void {
+        [$broker, $queue] = $with('default', 'MAXJOBS', 1);
+        $queue->push(new Call());
+        $work(function (Call $job) use ($broker): void {
+            $job->delete();
+            $broker->do('CONFIG', 'SET', 'maxmemory', 1);
+            pcntl_async_signals(true);
+            pcntl_signal(SIGUSR1, fn () => $broker->do('CONFIG', 'SET', 'maxmemory', '1gb'));
+            $relief = new Process(['sh', '-c', 'sleep 1; kill -USR1 ' . getmypid()], "$broker->folder/relief");
+            $job->release();
+            $relief->end(SIGKILL);
+            pcntl_signal(SIGUSR1, SIG_DFL);
+        });
+        Check::same(1, $queue->size());
+    },
+
+    'a second delivery does not add the next step again' => function () use ($with, $work): void {
+        [$broker, $queue] = $with('default', 'KEEP', 600);
+        $id = $queue->push((new Call())->chain([new Call()]));
+        $work(function () use ($broker, $id, $work): void {
+            $broker->do('NACK', $id);
+            $work(fn () => null);
+        });
+        Check::same(['finished', 1], [$broker->show($id, 'state'), $broker->do('QLEN', 'default')]);
+    },
+
+    'a job that ends because it is lost does not continue its chain' => function () use ($with, $work): void {
+        [$broker, $queue] = $with('default', 'RETRY', 3);
+        $id = $queue->push((new Call())->chain([new Call()]));
+        $work(function (Call $call) use ($broker, $id): void {
+            $broker->do('DELJOB', $id);
+            Check::until('the loss is known', $call->job->isLost(...));
+        });
+        Check::same(0, $broker->do('QLEN', 'default'));
     },
 
     'under a rate, a worker waits at the broker instead of sleeping' => function () use ($with, $work): void {

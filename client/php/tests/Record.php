@@ -24,6 +24,12 @@ final class Record
         file_put_contents($file, "$line\n", FILE_APPEND);
     }
 
+    /** Waits until another process has added a line. */
+    public static function await(string $file, string $line): void
+    {
+        Check::until("'$line' is noted", fn (): bool => in_array("$line\n", file($file), true));
+    }
+
     /** @return list<string> */
     public function lines(): array
     {

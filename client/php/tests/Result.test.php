@@ -59,6 +59,14 @@ return [
         Check::same([Outcome::DONE, null, null], $fields($client->wait($id)));
     },
 
+    'a handler that returns a generator has failed' => function () use ($work): void {
+        [$broker] = Broker::cluster(1);
+        $client = new Client([$broker->address]);
+        $id = $client->add('q', 'x', maxTries: 1);
+        $work($client, fn (): Generator => yield 1);
+        Check::same('dead', $broker->show($id, 'state'));
+    },
+
     'a job is acknowledged if its result is refused' => function (): void {
         foreach (['BADID Invalid Job ID format.', 'OOM no room'] as $error) {
             $node = new Scripted([
@@ -71,7 +79,7 @@ return [
             $job->setResult('sent');
             $consumer->complete($job);
             $acks = array_values(preg_grep('/^ACKJOB/', $node->commands->lines()));
-            Check::same(['ACKJOB id0:7 RESULT sent', 'ACKJOB id0:7'], $acks);
+            Check::same(['ACKJOB id0 RESULT sent', 'ACKJOB id0'], $acks);
             Check::same(['disqo: a job is acknowledged without its result'], $log->messages);
         }
     },

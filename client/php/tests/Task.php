@@ -25,12 +25,16 @@ final class Task implements ShouldQueue
         public readonly ?int $tries = 1,
         public readonly array $backoff = [0],
         public readonly ?int $timeout = null,
+        private readonly ?string $awaits = null,
     ) {
     }
 
     public function handle(): void
     {
         Record::add($this->record, "begin $this->name {$this->attempts()}");
+        if ($this->awaits !== null) {
+            Record::await($this->record, $this->awaits);
+        }
         if ($this->seconds > 0) {
             $this->timeout === null ? shell_exec("sleep $this->seconds") : sleep($this->seconds);
         }

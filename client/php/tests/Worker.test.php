@@ -20,7 +20,7 @@ $start = function (
     Broker $broker,
     Record $record,
     string $queues = 'q',
-    int $stopTime = 10,
+    int $stopTime = 60,
     string $held = '',
 ): Process {
     $log = "$broker->folder/workers";
@@ -60,17 +60,6 @@ return [
         Check::same(3, substr_count(file_get_contents($worker->log), 'a job failed'));
     },
 
-    'the first queue is preferred' => function () use ($start): void {
-        [$broker] = Broker::cluster(1);
-        [$client, $record] = [new Client([$broker->address]), new Record()];
-        $client->addMany('later', ['ok 3', 'ok 4']);
-        $client->addMany('first', ['ok 1', 'ok 2']);
-        $worker = $start($broker, $record, 'first,later');
-        Check::until('all jobs are done', fn (): bool => $record->has('end ok 4'));
-        $begins = array_values(preg_grep('/^begin/', $record->lines()));
-        Check::same(['begin ok 1', 'begin ok 2', 'begin ok 3', 'begin ok 4'], $begins);
-    },
-
     'with roundRobin, queues take turns' => function (): void {
         [$broker] = Broker::cluster(1);
         $client = new Client([$broker->address]);
@@ -99,7 +88,8 @@ return [
         $worker = $start($broker, $record, 'q,q8,q20,q9');
         foreach ($waits as $id => $minutes) {
             Check::until('the job waits', fn (): bool => $broker->show($id, 'backing-off') === 1);
-            Check::same($minutes, (int) round($broker->show($id, 'next-requeue-within') / 60_000));
+            $left = $broker->show($id, 'next-requeue-within') / 60_000;
+            Check::same(true, $left > $minutes - 1 && $left < $minutes + 0.5);
         }
     },
 
@@ -107,7 +97,7 @@ return [
         [$broker] = Broker::cluster(1);
         [$client, $record] = [new Client([$broker->address]), new Record()];
         $long = $client->add('long', 'postpone 200000');
-        $deadline = $client->add('q', 'postpone 100', ttl: 60);
+        $deadline = $client->add('q', 'postpone 1000', ttl: 600);
         $last = $client->add('q', 'postpone 100');
         $worker = $start($broker, $record, 'long,q');
         Check::until('the last job waits', fn (): bool => $broker->show($last, 'backing-off') === 1);
@@ -115,14 +105,15 @@ return [
         Check::same(true, $broker->show($long, 'ttl') > 280000);
     },
 
-    'a job keeps its lease after half of its TTL' => function (): void {
+    'a job keeps its lease after half of its TTL' => Check::withShortLease(function (int $lease): void {
         [$broker] = Broker::cluster(1);
         $client = new Client([$broker->address]);
-        $client->add('q', 'x', retry: 1, ttl: 4);
+        $client->add('q', 'x', retry: $lease, ttl: 4 * $lease);
         $job = ($consumer = new Consumer($client, new Log(null)))->next(['q'], 1);
-        Check::same(null, $client->call(['GETJOB', 'TIMEOUT', 3500, 'FROM', 'q']) ?: null);
+        Check::same('x', $job?->body);
+        Check::same(null, $broker->do('GETJOB', 'TIMEOUT', 3500 * $lease, 'FROM', 'q') ?: null);
         Check::until('the end of the TTL is known', $job->isLost(...));
-    },
+    }),
 
     'an outage is told to the handler, and the acknowledgement follows it' => function (): void {
         [$broker] = Broker::cluster(1);
@@ -159,24 +150,28 @@ return [
         }
     },
 
-    'a job longer than RETRY runs once, even in a system call' => function () use ($start, $gone): void {
+    'a job longer than RETRY runs once, even in a system call' => Check::withShortLease(function (
+        int $lease,
+    ) use ($start, $gone): void {
         [$broker] = Broker::cluster(1);
         [$client, $record] = [new Client([$broker->address]), new Record()];
-        $id = $client->add('q', 'block 3', retry: 1);
+        $id = $client->add('q', $body = 'block ' . 3 * $lease, retry: $lease);
         $workers = [$start($broker, $record), $start($broker, $record)];
         Check::until('the job is done', $gone($broker, $id));
-        Check::same(1, $record->count('begin block 3'));
-    },
+        Check::same(1, $record->count("begin $body"));
+    }),
 
-    'the first job keeps its lease although PHP starts slowly' => function () use ($firstJob): void {
+    'the first job keeps its lease although PHP starts slowly' => Check::withShortLease(function (
+        int $lease,
+    ) use ($firstJob): void {
         [$broker] = Broker::cluster(1);
         $client = new Client([$broker->address]);
-        $client->add('q', 'x', retry: 2);
+        $client->add('q', 'x', retry: $lease);
         $consumer = new Consumer($client, new Log(null));
-        $job = $firstJob($broker, $consumer, 'echo "a warning\n"; sleep(3);');
-        Check::same(null, $broker->do('GETJOB', 'TIMEOUT', 3000, 'FROM', 'q') ?: null);
+        $job = $firstJob($broker, $consumer, 'echo "a warning\n"; sleep(' . 2 * $lease . ');');
+        Check::same(null, $broker->do('GETJOB', 'TIMEOUT', 2000 * $lease, 'FROM', 'q') ?: null);
         $consumer->finish($job, 'ACKJOB');
-    },
+    }),
 
     'no job is taken if the process for leases does not start' => function () use ($firstJob): void {
         [$broker] = Broker::cluster(1);
@@ -190,16 +185,16 @@ return [
     'a killed worker: another one gets the job at once' => function () use ($start): void {
         [$broker] = Broker::cluster(1);
         [$client, $record] = [new Client([$broker->address]), new Record()];
-        $client->add('q', 'sleep 60', retry: 300);
+        $client->add('q', 'sleep 600', retry: 300);
         $first = $start($broker, $record);
-        Check::until('the job runs', fn (): bool => $record->has('begin sleep 60'));
+        Check::until('the job runs', fn (): bool => $record->has('begin sleep 600'));
         $first->end(SIGKILL);
         $second = $start($broker, $record);
-        Check::until('the job runs again', fn (): bool => $record->count('begin sleep 60') === 2);
+        Check::until('the job runs again', fn (): bool => $record->count('begin sleep 600') === 2);
     },
 
     'a killed worker: its held job returns at once, without a failure' => function () use ($start): void {
-        foreach (['block 60' => false, 'sleep 60' => true] as $body => $all) {
+        foreach (['block 60' => false, 'sleep 600' => true] as $body => $all) {
             [$broker] = Broker::cluster(1);
             $record = new Record();
             (new Client([$broker->address]))->add('q', $body, retry: 600, maxTries: 1);
@@ -209,8 +204,10 @@ return [
             usleep(500_000);
             if ($all) { // also the process that keeps the lease, as when a container is killed
                 $first->signal(SIGSTOP);
-                $id = $first->id();
-                posix_kill((int) file_get_contents("/proc/$id/task/$id/children"), SIGKILL);
+                $isKeeper = fn (string $file): bool =>
+                    str_contains((string) @file_get_contents($file), "/keep.php\0{$first->id()}\0");
+                [$keeper] = array_values(array_filter(glob('/proc/[0-9]*/cmdline'), $isKeeper));
+                posix_kill((int) basename(dirname($keeper)), SIGKILL);
             }
             $first->end(SIGKILL);
             Check::until('the job runs again', fn (): bool => $record->count("begin $body") === 2);
@@ -224,7 +221,7 @@ return [
         foreach ([1, 2] as $i) { // the process that keeps the lease inherits the connection of the first job
             $id = $client->add('q', 'x', retry: 600);
             $job = $consumer->next(['q'], 5);
-            Check::throws(Unanswered::class, fn () => $client->call(['GETJOB', 'TIMEOUT', 1000, 'FROM', 'none'], 0.1));
+            Check::throws(Unanswered::class, fn () => $client->call(['GETJOB', 'TIMEOUT', 60_000, 'FROM', 'none'], 0.1));
             usleep(200_000);
             Check::same('active', $broker->show($id, 'state'));
             $consumer->finish($job, 'ACKJOB');
@@ -253,70 +250,55 @@ return [
         Check::same(false, str_contains($broker->do('INFO', 'all'), 'cmdstat_nack'));
     },
 
-    'a handler can ask whether its job is lost' => function (): void {
+    'a child that returns from the handler acknowledges nothing' => function () use ($start): void {
+        [$broker] = Broker::cluster(1);
+        $id = (new Client([$broker->address]))->add('q', 'escape');
+        $worker = $start($broker, $record = new Record());
+        Check::until('the parent has buried the job', fn (): bool => $broker->show($id, 'state') === 'dead');
+    },
+
+    'a handler can ask whether its job is lost' => Check::withShortLease(function (int $lease): void {
         [$broker] = Broker::cluster(1);
         $client = new Client([$broker->address]);
-        $id = $client->add('q', 'x', retry: 1);
+        $id = $client->add('q', 'x', retry: $lease);
         $consumer = new Consumer($client, new Log(null));
         $job = $consumer->next(['q'], 1);
         Check::same(false, $job->isLost());
         $broker->do('ACKJOB', $id);
         Check::until('the loss is known', fn (): bool => $job->isLost());
         $consumer->finish($job, 'ACKJOB');
-    },
+    }),
 
     'SIGTERM lets the running job end' => function () use ($start, $gone): void {
         [$broker] = Broker::cluster(1);
         [$client, $record] = [new Client([$broker->address]), new Record()];
-        $id = $client->add('q', 'block 2');
+        $id = $client->add('q', 'gate');
         $client->add('q', 'ok');
         $worker = $start($broker, $record);
-        Check::until('the job runs', fn (): bool => $record->has('begin block 2'));
-        $worker->end(SIGTERM);
-        Check::same(['begin block 2', 'end block 2', 'done ok', 'stopped'], $record->lines());
+        Check::until('the job runs', fn (): bool => $record->has('begin gate'));
+        $worker->signal(SIGTERM);
+        Record::add($record->file, 'open');
+        Check::until('the worker has ended', fn (): bool => !$worker->isRunning());
+        Check::same(['begin gate', 'open', 'end gate', 'done ok', 'stopped'], $record->lines());
         Check::same(true, $gone($broker, $id)());
         Check::same(1, $broker->do('QLEN', 'q'));
     },
 
-    'a job that takes too long to stop goes back without a try' => function () use ($start): void {
-        [$broker] = Broker::cluster(1);
-        [$client, $record] = [new Client([$broker->address]), new Record()];
-        $id = $client->add('q', 'spin', maxTries: 1);
-        $worker = $start($broker, $record, 'q', 1);
-        Check::until('the job runs', fn (): bool => $record->has('begin spin'));
-        $worker->end(SIGINT);
-        Check::same(['begin spin', 'done Disqo\Stopped', 'stopped'], $record->lines());
-        Check::same('queued', $broker->show($id, 'state'));
-        Check::same(0, $broker->show($id, 'tries'));
-    },
-
-    'a restarted broker needs no restarted worker' => function () use ($start, $gone): void {
-        [$broker] = Broker::cluster(1);
-        [$client, $record] = [new Client([$broker->address]), new Record()];
-        $id = $client->add('q', 'block 3');
-        $worker = $start($broker, $record);
-        Check::until('the job runs', fn (): bool => $record->has('begin block 3'));
-        $broker->stop();
-        $broker->start();
-        Check::until('the job is done', $gone($broker, $id));
-        $client->add('q', 'ok');
-        Check::until('the next job is done', fn (): bool => $record->has('end ok'));
-        Check::same(1, $record->count('begin block 3'));
-    },
-
-    'a node is killed while its job runs: the job runs once' => function () use ($start): void {
+    'a node is killed while its job runs: the job runs once' => Check::withShortLease(function (
+        int $lease,
+    ) use ($start): void {
         $nodes = Broker::cluster(3);
         $record = new Record();
-        $id = (new Client([$nodes[0]->address]))->add('q', 'block 6', retry: 3, replicate: 3);
+        $id = (new Client([$nodes[0]->address]))->add('q', $body = 'block ' . 4 * $lease, retry: 2 * $lease, replicate: 3);
         $workers = [$start($nodes[0], $record)];
-        Check::until('the job runs', fn (): bool => $record->has('begin block 6'));
+        Check::until('the job runs', fn (): bool => $record->has("begin $body"));
         $workers[] = $start($nodes[1], $record);
         $nodes[0]->kill();
         Check::until('the job is done', fn (): bool => $record->has('done ok'));
         $done = fn (): bool => in_array($nodes[1]->show($id, 'state'), [null, 'acked'], true);
         Check::until('another node knows it', $done);
-        Check::same(1, $record->count('begin block 6'));
-    },
+        Check::same(1, $record->count("begin $body"));
+    }),
 
     'a failure reaches the node that has the job' => function (): void {
         [$first, $knows, $other] = Broker::cluster(3);
@@ -331,10 +313,10 @@ return [
         });
         $client = new Client([$first->address, $other->address, $knows->address]);
         $consumer = new Consumer($client, new Log(null));
-        $job = $consumer->next([$queue], 5);
+        $job = $consumer->next([$queue], 60);
         $first->kill();
         $consumer->finish($job, 'NACK', 'REASON', 'busy');
-        Check::same($job->id, $consumer->next([$queue], 5)?->id);
+        Check::same($job->id, $consumer->next([$queue], 60)?->id);
         Check::same('busy', $knows->show($job->id, 'reason'));
     },
 

@@ -20,15 +20,12 @@ $handle = function (Job $job) use ($record): void {
     match ($verb) {
         'sleep' => sleep((int) $argument), // a signal ends it
         'block' => shell_exec("sleep $argument"), // PHP runs no signal handler meanwhile
+        'gate' => Record::await($record, 'open'),
         'fail' => throw new RuntimeException($argument),
         'error' => intdiv(1, 0),
         'postpone' => throw new Postpone((int) $argument),
         'bury' => throw new Bury($argument),
-        'spin' => (function (): void {
-            while (true) {
-                usleep(10_000);
-            }
-        })(),
+        'escape' => pcntl_fork() === 0 ? null : throw new Bury('after child ' . pcntl_wait($status)),
         'fork' => pcntl_fork() === 0 ? exit() : pcntl_wait($status),
         'exit' => exit(1),
         'fatal' => trigger_error('fatal', E_USER_ERROR),

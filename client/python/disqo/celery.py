@@ -22,14 +22,16 @@ from kombu.transport import virtual
 from kombu.utils.json import dumps
 
 from . import kombu_plugin  # noqa: F401  an import of this module is enough to know disqo://
-from . import celery_attempts, celery_calls, celery_chords, celery_maxtries, celery_retries, celery_tasks, celery_worker
+from . import (
+    celery_attempts, celery_calls, celery_chords, celery_followups, celery_retries, celery_tasks, celery_worker)
+from .celery_admission import Admission
 from .client import SECONDS_MAX, Client
 from .consume import Fetcher, Subscription
 from .errors import DisqoError, code
 from .held import Held
 from .inbox import Inbox
 from .leases import Leases
-from .message import USUAL_PRIORITY, decode, is_reply, options, priority
+from .message import USUAL_PRIORITY, decode, is_reply, options, priority, seconds_until
 from .node import ANSWER_TIME
 from .nodes import DEFAULT_PORT
 from .options import of_client, warn_of_ignored
@@ -117,14 +119,14 @@ class Channel(Routing, virtual.Channel):  # type: ignore[misc]
         try may have added a job. So they keep the key of the job.
         """
         properties = message["properties"]
-        key = properties.pop(_KEY, None) or uuid4().hex
+        key = properties.pop(_KEY, None) or celery_followups.key(message) or uuid4().hex
         celery_tasks.set_group(message)
+        self._inplace_augment_message(message, exchange, routing_key)
+        route = functools.partial(self._route, message, exchange, routing_key, key=key, **kwargs)
         try:
-            if self._is_undeclared_fanout(exchange):
-                self._inplace_augment_message(message, exchange, routing_key)
-                return self._put_fanout(exchange, message, routing_key)
-            return super().basic_publish(message, exchange, routing_key, key=key, **kwargs)
+            return celery_followups.persist(route)
         except redis.ResponseError as e:
+            properties[_KEY] = key
             error = celery_retries.refusal(e)
             # kombu's retry policy applies to a full queue too.
             if not isinstance(error, self.connection.recoverable_connection_errors) or celery_calls.is_last_publish():
@@ -134,10 +136,19 @@ class Channel(Routing, virtual.Channel):  # type: ignore[misc]
             properties[_KEY] = key
             raise
 
+    def _route(self, message: Dict[str, Any], exchange: str, routing_key: str, **kwargs: Any) -> Any:
+        """Send a message to its queues. Unlike kombu's basic_publish, which encodes the body, this can be repeated."""
+        if self._is_undeclared_fanout(exchange):
+            return self._put_fanout(exchange, message, routing_key)
+        if exchange:
+            return self.typeof(exchange).deliver(message, exchange, routing_key, **kwargs)
+        return self._put(routing_key, message, **kwargs)
+
     def _put(self, queue: str, message: Dict[str, Any], key: str = "", **kwargs: Any) -> None:
         if not celery_retries.hand_over(self._client, self._prefix, queue, message):
             followup = celery_calls.continues_work() or celery_tasks.is_retry(message)
-            celery_chords.note(message, self._add(queue, message, key, followup))
+            add = functools.partial(self._add, queue, message, key, followup)
+            celery_chords.note(message, celery_followups.add(add) if followup else add())
 
     def _add(self, queue: str, message: Dict[str, Any], key: str, followup: bool) -> str:
         """Add the job of a message, and return its id.
@@ -157,10 +168,10 @@ class Channel(Routing, virtual.Channel):  # type: ignore[misc]
         retry = self.retry if self._retry_is_given else settings.get("retry") or self.retry
         ttl = settings.get("ttl", SECONDS_MAX)
         level = USUAL_PRIORITY if in_order else self._priority(message)
-        words = options(message, retry, level, key, self.keep, ttl, delayed=not in_order)
+        words = options(message, retry, level, key, self.keep, ttl, delayed=not in_order, followup=followup)
         reply = self._client._add_jobs(
             [("ADDJOB", self._prefix + queue, dumps(message), int(_ADD_TIME * 1000), *words)], followup,
-            limit=self.socket_timeout or _ADD_TIME + ANSWER_TIME, repeat=bool(self.retry_on_timeout))[0]
+            limit=self.socket_timeout or _ADD_TIME + ANSWER_TIME, repeat=followup or bool(self.retry_on_timeout))[0]
         if isinstance(reply, Exception):
             raise reply
         return str(reply.decode())
@@ -205,6 +216,7 @@ class Channel(Routing, virtual.Channel):  # type: ignore[misc]
             message["properties"]["delivery_info"]["redelivered"] = job.tries > 0
             if celery_tasks.is_task(message):
                 celery_attempts.update(self._client, job, message)
+                self.qos.set_due(job.delivery, seconds_until(message["headers"].get("eta")))
         except Exception as e:  # whatever kombu makes of it, every consumer would fail in the same way
             self.qos.bury(job.delivery, reason_of(e))
             return None
@@ -232,7 +244,7 @@ class Channel(Routing, virtual.Channel):  # type: ignore[misc]
             super().after_reply_message_received(queue)
 
     def _size(self, queue: str) -> int:
-        return int(self._execute("QLEN", self._prefix + queue, "CLUSTER"))
+        return 0 if celery_calls.ignores_size() else int(self._execute("QLEN", self._prefix + queue, "CLUSTER"))
 
     def _purge(self, queue: str) -> int:
         """Delete the messages that no worker has.
@@ -240,7 +252,8 @@ class Channel(Routing, virtual.Channel):  # type: ignore[misc]
         bcast also reaches nodes that are away, but neither waits for other nodes nor counts their jobs.
         """
         command = ("QPURGE", self._prefix + queue, "STATE", "queued")
-        counts = [answer[0] for answer in self._client.everywhere([command]) if answer and isinstance(answer[0], int)]
+        answers = self._client.everywhere([(*command, "LOCAL")])
+        counts = [answer[0] for answer in answers if answer and isinstance(answer[0], int)]
         return sum(counts) + int(self._execute(*command, "STATE", "delayed", "bcast"))
 
     def basic_consume(self, queue: str, no_ack: bool, *args: Any, **kwargs: Any) -> None:
@@ -286,21 +299,40 @@ class Channel(Routing, virtual.Channel):  # type: ignore[misc]
 
     def _fetch(self, count: int) -> None:
         """Get jobs, and pass them to the thread of kombu."""
+        admission = Admission(self, self._fetches)
+        count = admission.room([self._prefix + queue for queue in self._job_queues()], count)
         names = [self._prefix + queue for queue in self._turns.order(self._job_queues())]
-        if not names:
+        if not names or not count:
             return
         count = count if self._turns.allow_batch() else 1
-        for job in jobs_of(self._client.getjob(names, count, self._fetch_time, self.held, tries=True, kicks=True)):
+        reply = self._client.getjob(
+            names, count, self._fetch_time, self.held, tries=True, kicks=True, crashes=self.held)
+        jobs = [job for job in jobs_of(reply)
+                if not self.qos.adopt(job.delivery) and not self.qos.has_ended(job.delivery)]
+        suspect = admission.first_suspect(jobs)
+        if suspect:
+            self.connection.leases.give_back([job.delivery for job in jobs if job is not suspect])
+        for job in [suspect] if suspect else jobs:
             queue = job.queue[len(self._prefix):]
             message = self._hold(job, queue, job.tries)
-            if message and queue in self._active_queues:
-                self._turns.served(queue, message)
-                self._inbox.put(functools.partial(self._deliver, queue, job.delivery, message))
-            elif message:  # the consumer was cancelled meanwhile
-                self.qos.give_back(job.delivery)
+            if message and suspect:
+                admission.run_alone(job.delivery, functools.partial(self._pass, queue, job.delivery, message))
+            elif message:
+                self._pass(queue, job.delivery, message)
+
+    def _fetches(self) -> bool:
+        """Whether the channel still wants jobs."""
+        return bool(self._fetcher and not self._fetcher.closed and self._job_queues())
+
+    def _pass(self, queue: str, tag: str, message: Dict[str, Any]) -> None:
+        if queue in self._active_queues:
+            self._turns.served(queue, message)
+            self._inbox.put(functools.partial(self._deliver, queue, tag, message))
+        else:  # the consumer was cancelled meanwhile
+            self.qos.give_back(tag)
 
     def _deliver(self, queue: str, tag: str, message: Dict[str, Any]) -> bool:
-        if queue not in self._active_queues:
+        if queue not in self._active_queues or self.qos.is_lost(tag):
             self.qos.give_back(tag)
         if not self.qos.pass_on(tag):
             return False
@@ -357,7 +389,7 @@ class Transport(virtual.Transport):  # type: ignore[misc]
         self.prefix = (f"{vhost}:" if vhost else "") + (client.transport_options.get("global_keyprefix") or "")
         self.inbox = Inbox()
         self._loop: Any = None
-        celery_maxtries.extend_retry()
+        celery_worker.prepare_pool()
 
     def driver_version(self) -> str:
         """Return the version of the library that connects."""
@@ -365,7 +397,8 @@ class Transport(virtual.Transport):  # type: ignore[misc]
 
     def establish_connection(self) -> Any:
         """Connect to the first node that answers."""
-        self.disqo.execute("PING", limit=self.client.transport_options.get("socket_timeout") or ANSWER_TIME)
+        limit = self.client.transport_options.get("socket_timeout") or ANSWER_TIME
+        celery_followups.persist(functools.partial(self.disqo.execute, "PING", limit=limit))
         return super().establish_connection()
 
     def close_connection(self, connection: Any) -> None:

@@ -8,6 +8,7 @@ from typing import Any, Iterator, List, Optional, Tuple
 _TRACER = ("celery.app.trace", "trace_task")  # runs a task, and then sends its callbacks and the next step of its chain
 _RETRY = ("celery.app.task", "retry")
 _GIVING_UP = ("disqo.celery_maxtries", "retry_or_give_up")
+_RESULT = ("celery.backends.rpc", "store_result")
 _CHORD = ("celery.canvas", "run")
 
 # Whatever these functions send belongs to a task that the broker has accepted.
@@ -17,7 +18,7 @@ _CONTINUING = {
     ("celery.app.task", "add_to_chord"),
     *(("celery.app.builtins", name) for name in ("unlock_chord", "chord", "chunks", "group")),
     *(("celery.backends.base", name) for name in ("mark_as_done", "mark_as_failure", "mark_as_revoked")),
-    ("celery.backends.rpc", "store_result"),
+    _RESULT,
 }
 
 
@@ -38,6 +39,16 @@ def continues_work() -> bool:
         if name == _TRACER:  # it sets the runtime T before it calls the application's handlers
             return frame.f_locals.get("state") == "SUCCESS" and frame.f_locals.get("T") is None
     return False
+
+
+def sends_result() -> bool:
+    """Whether the message is a result of rpc://."""
+    return any(name == _RESULT for name, _ in _calls())
+
+
+def ignores_size() -> bool:
+    """Whether kombu declares a queue in passing, as before a publish, and does not use its size."""
+    return any(name == ("kombu.entity", "declare") for name, _ in _calls())
 
 
 def retry_error() -> Any:

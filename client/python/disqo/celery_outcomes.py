@@ -5,21 +5,24 @@ request are wrapped, which all pools call. README.md has the table of the outcom
 """
 
 import functools
+import inspect
 import logging
+import weakref
 from typing import Any, Callable, Dict, Optional
-from uuid import uuid4
 
 import redis
-from celery.exceptions import Ignore, Reject, Retry, Terminated, TimeLimitExceeded, WorkerLostError
+from celery import Task
+from celery.exceptions import Ignore, Reject, Retry, TaskRevokedError, Terminated, TimeLimitExceeded, WorkerLostError
 from celery.utils.serialization import get_pickled_exception
+from celery.worker.state import task_ready
 from kombu.utils.json import dumps
 
-from . import celery_attempts, celery_chords, celery_maxtries, celery_retries
+from . import celery_attempts, celery_chords, celery_maxtries, celery_process, celery_retries
 from .celery_maxtries import Limit
 from .celery_retries import Attempt, Refused
 from .client import SECONDS_MAX
 from .compat import too_old, warn_of_old_node
-from .errors import DisqoError
+from .errors import DisqoError, temporary
 from .failures import pause
 from .held import Held
 from .leases import Fallback
@@ -30,7 +33,8 @@ from .reasons import describe, reason_of, shorten, trace_of, with_trace
 
 log = logging.getLogger("disqo")
 
-_REFUSAL_PAUSE = 5  # seconds that a task waits if another queue has refused its retry
+_REFUSAL_PAUSE = 5  # seconds that a task waits if its retry or its next step was refused
+_NOT_RUN = ("<coroutine object ", "<async_generator object ")  # only the repr of a result reaches the main process
 _INDIFFERENT = {"pattern", "ttl", "retry", "backoff", "onexpire"}  # fields of QGET that need no outcome
 
 
@@ -41,9 +45,28 @@ def on_received(sender: Any, request: Any, **_: Any) -> None:
     queue = held.queue_of(request.message.delivery_tag) if isinstance(held, Held) else None
     if queue is None:
         return  # a broadcast, or a message of another broker
+    request.execute_using_pool = functools.partial(_start, weakref.ref(request))
     settings = channel._client.settings(channel._prefix + queue)
-    if request.task.acks_late or _defers_early_ack(channel, queue, settings):
+    if request.task.acks_late or _defers_early_ack(channel, queue, settings) or _cannot_run(request.task, sender.pool):
         _Delivery(request, queue, settings, prefetches=sender.prefetch_multiplier != 1).watch()
+
+
+def _start(reference: Callable[[], Any], pool: Any, **kwargs: Any) -> Any:
+    """Pass a prefetched task to the pool, unless its lease has ended while it waited."""
+    request = reference()
+    held, tag = request.message.channel.qos, request.message.delivery_tag
+    if held.is_lost(tag):
+        held.give_back(tag)
+        task_ready(request)
+        raise TaskRevokedError(request.id)  # the worker only frees its place in the pool
+    return type(request).execute_using_pool(request, pool, **kwargs)
+
+
+def _cannot_run(task: Any, pool: Any) -> bool:
+    """Whether a task is async, and has neither a base class nor a pool that may await it."""
+    run = getattr(task, "_orig_run", task.run)  # autoretry_for wraps the function
+    is_async = inspect.iscoroutinefunction(run) or inspect.isasyncgenfunction(run)
+    return is_async and type(pool).__module__.startswith("celery.") and task.__class__.__call__ is Task.__call__
 
 
 def _defers_early_ack(channel: Any, queue: str, settings: Dict[str, Any]) -> bool:
@@ -102,6 +125,10 @@ class _Delivery:
         if failed:
             wrapped = type(info.exception).__name__ == "ExceptionWithTraceback"  # since billiard 4
             self._info, self._error = info, info.exception.exc if wrapped else info.exception
+        elif str(info).startswith(_NOT_RUN):
+            self._held.bury(self._tag, "Celery does not run async tasks: call asyncio.run() in a plain function")
+        elif self._held.queue_of(self._tag) is None:
+            self._held.ack_late(self._tag)
         return self._end_after(handle, result, *args, **kwargs)
 
     def _on_timeout(self, handle: Callable[..., Any], soft: bool, timeout: float) -> Any:
@@ -119,6 +146,7 @@ class _Delivery:
 
     def _end(self, requeue: bool) -> None:
         error, attempt = self._error, celery_retries.take(self._properties)
+        unsent = celery_retries.take_unsent(self._properties)
         if self._held.queue_of(self._tag) is None:
             return
         failure = self._failure()
@@ -126,6 +154,11 @@ class _Delivery:
             self._end_last_try(attempt, attempt.limit, failure)
         elif attempt:
             self._retry(attempt._replace(error=attempt.error or failure))
+        elif unsent:
+            later: Command = ("NACK", "DELAY", _REFUSAL_PAUSE, "FREE")
+            self._held.finish(self._tag, *later, *self._behind_others(), otherwise=lambda _: later)
+        elif self._is_cancelled():
+            self._held.give_back(self._tag)
         elif requeue:
             self._requeue(failure)
         elif isinstance(error, Reject) and isinstance(error.reason, Refused):
@@ -137,6 +170,12 @@ class _Delivery:
             self._held.ack(self._tag)  # BREAKER would count FAILED
         else:
             self._held.finish(self._tag, *_acknowledgement(failure))
+
+    def _is_cancelled(self) -> bool:
+        """Whether the worker has ended the task. A supervisor's SIGTERM often reaches the pool's processes too."""
+        if isinstance(self._error, WorkerLostError):
+            return celery_process.stopping_for() > 0
+        return self._error is not None and getattr(self._request, "_already_cancelled", False)
 
     def _is_discarded(self) -> bool:
         """Whether the task was dropped on purpose, which says nothing about the health of its queue."""
@@ -205,12 +244,19 @@ class _Delivery:
             warn_of_old_node("the retry of a task is a new job at the end of its group")
         else:
             log.warning("the retry of job %s is a new job: %s", self._tag, refusal)
+        kicks = celery_attempts.counters(self._properties).kicks
+        key = f"{self._tag.partition(':')[0]} {kicks} {attempt.message['headers'].get('retries')}"
         try:
-            self._channel._add(self._queue, attempt.message, uuid4().hex, followup=True)
+            self._channel._add(self._queue, attempt.message, key, followup=True)
         except (DisqoError, redis.RedisError) as e:
-            counts = attempt.error or attempt.bounded
-            return (*self._repeat(max(1, seconds), e), *([] if counts else ["FREE"]))
+            counts = (attempt.error or attempt.bounded) and not temporary(e)
+            place = self._behind_others() if temporary(refusal) else []  # an old node knows no YIELD
+            return (*self._repeat(max(1, seconds), e), *([] if counts else ["FREE"]), *place)
         return _acknowledgement(attempt.error)
+
+    def _behind_others(self) -> Command:
+        """Return the option of NACK for a job that waits for room. The jobs behind it may free that room."""
+        return [] if "ordered" in self._settings else ["YIELD"]
 
     def _repeat(self, seconds: int, refusal: Exception) -> Command:
         log.error("job %s comes again as it was, because its retry was refused: %s", self._tag, refusal)
@@ -231,7 +277,9 @@ class _Delivery:
             self._held.bury(self._tag, failure)
         elif isinstance(self._error, Reject):
             attempt = Attempt(self._request.message.serializable(), failure if self._has_cause() else None, False)
-            self._give_back(attempt, redeliveries + 1, delay, lambda _: unchanged)
+            free: Command = ("NACK", "DELAY", max(1, pause(redeliveries)), "FREE")
+            if_full = unchanged if attempt.error else free
+            self._give_back(attempt, redeliveries + 1, delay, lambda e: if_full if temporary(e) else unchanged)
         else:
             self._held.finish(self._tag, *unchanged)
 

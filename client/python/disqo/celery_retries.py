@@ -3,6 +3,8 @@
 Celery publishes a retry while the task runs. The job can take the new body only when the task has ended. In between,
 the message waits in a file, in shared memory if possible. The pool's own pipe would not do: nothing arrives through it
 if the task's error cannot be pickled, or if its process is killed after retry().
+
+An empty file tells the main process in the same way that a task has not got its next step to the broker.
 """
 
 import contextlib
@@ -18,13 +20,14 @@ from kombu.utils.json import dumps, loads
 from . import celery_attempts, celery_calls, celery_chords, celery_maxtries, celery_tasks
 from .celery_maxtries import Exhausted, Limit
 from .client import Client
-from .errors import QueueFull, code
+from .errors import Action, DisqoError, QueueFull, action, code
 from .options import warn_once
 from .reasons import describe, trace_of, with_trace
 
 # The property of a task that keeps its job: its queue, the name of the file for its retry, and whether a retry after
 # an error uses a try. Celery passes properties to the process that runs the task.
 _KEPT = "disqo_kept"
+_UNSENT = ".unsent"  # the suffix of the empty file
 _SHARED_MEMORY = "/dev/shm"
 
 
@@ -36,8 +39,14 @@ class Full(Refused, QueueFull):
     """The queue has as many jobs as its quota allows."""
 
 
+class NotReady(Refused, DisqoError):
+    """The broker cannot take messages for the moment, as during a failover. kombu's retry policy applies."""
+
+
 def refusal(reply: Exception) -> Refused:
     """Return the error for a refused message."""
+    if action(reply) not in (Action.GIVE_UP, Action.OTHER_NODE_IF_ACCEPTED):
+        return NotReady(str(reply))
     return Full(str(reply)) if code(reply) == "MAXLEN" else Refused(str(reply))
 
 
@@ -106,6 +115,37 @@ def take(properties: Dict[str, Any]) -> Optional[Attempt]:
             message, error, bounded, limit, given_up = loads(file.read())
             return Attempt(message, error, bounded, Limit(*limit) if limit else None, given_up)
     return None
+
+
+def keeps_job() -> bool:
+    """Whether a task runs in this thread, and keeps its job until it ends."""
+    request = celery_tasks.running()
+    return request is not None and _KEPT in request.properties
+
+
+def set_unsent(unsent: bool) -> bool:
+    """Note whether the running task has yet to send its next step. Return whether its job comes again if it ends."""
+    if not keeps_job():
+        return False
+    properties = celery_tasks.running().properties
+    if not unsent:
+        take_unsent(properties)
+        return False
+    try:
+        os.close(os.open(_path(properties[_KEPT][1]) + _UNSENT, os.O_CREAT | os.O_WRONLY, 0o600))
+    except OSError as e:
+        warn_once(f"an outage can end a chain: the worker cannot write to {_SHARED_MEMORY} or TMPDIR: {e.strerror}")
+        return False
+    return True
+
+
+def take_unsent(properties: Dict[str, Any]) -> bool:
+    """Return whether a task was still waiting to send its next step, once."""
+    try:
+        os.unlink(_path(properties[_KEPT][1]) + _UNSENT)
+    except OSError:
+        return False
+    return True
 
 
 def _path(name: str) -> str:

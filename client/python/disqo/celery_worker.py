@@ -13,6 +13,8 @@ from uuid import uuid4
 
 import redis
 
+from . import celery_admission, celery_maxtries, celery_outbox, celery_process
+from .celery_cancel import cancel as cancel  # noqa: F401  released versions have it here
 from .client import Client, fields
 from .errors import DisqoError
 from .message import decode
@@ -26,43 +28,38 @@ _TIMER_PRIORITY = 6  # what Celery shows for a task with an eta
 broadcast: ContextVar[str] = ContextVar("broadcast", default="")
 """Names the broadcast that is being handled. All workers get the same name."""
 
-_consumers: List[Any] = []  # of the workers in this process
+
+def prepare_pool() -> None:
+    """Add what the pool's processes must inherit, if this process is a worker. Call it before the pool forks."""
+    celery_maxtries.extend_retry()
+    if "celery.worker" in sys.modules:
+        from celery.signals import worker_process_shutdown, worker_shutdown
+
+        celery_admission.watch_joins()
+        worker_process_shutdown.connect(celery_outbox.flush)
+        worker_shutdown.connect(celery_outbox.flush)
 
 
 def extend() -> None:
     """Add to the commands of the worker, if this process is one."""
     control = sys.modules.get("celery.worker.control")
     if control and control.Panel.data["scheduled"] is control.scheduled:
-        from celery.signals import task_received, worker_ready
+        from celery.signals import task_received, worker_ready, worker_shutting_down
 
         from .celery_outcomes import on_received
 
         control.inspect_command(name="scheduled", alias="dump_schedule")(_scheduled)
         worker_ready.connect(_on_ready)
+        worker_shutting_down.connect(celery_process.on_shutting_down)
         task_received.connect(on_received)
 
 
 def _on_ready(sender: Any, **_: Any) -> None:
     from .celery_outcomes import on_decode_error
 
-    _consumers[:] = [sender]
+    celery_process.register(sender)
     for consumer in sender, sender.task_consumer:
         consumer.on_decode_error = functools.partial(on_decode_error, consumer.on_decode_error)
-
-
-def cancel(tag: str) -> bool:
-    """End the task of a lost lease if Celery is set to do so after a lost connection. Return whether it did."""
-    for consumer in _consumers:
-        if not consumer.app.conf.worker_cancel_long_running_tasks_on_connection_loss:
-            continue
-        for request in tuple(consumer.controller.state.active_requests):
-            if request.message.delivery_tag == tag:
-                try:
-                    request.cancel(consumer.pool)
-                except NotImplementedError:
-                    return False  # threads cannot be ended
-                return True
-    return False
 
 
 def _scheduled(state: Any, **kwargs: Any) -> List[Dict[str, Any]]:
@@ -89,7 +86,7 @@ def _claim(client: Client, prefix: str, queue: str) -> bool:
         job = client.add(prefix + "_kombu.scheduled", own, ttl=_CLAIM_TIME, unique=key, unique_for=_CLAIM_TIME)
     except (DisqoError, redis.RedisError):
         return True  # better twice than not at all
-    shown = client.tell("SHOW", [job])[0]
+    shown = client.tell("SHOW", [job], "LOCAL")[0]
     first = isinstance(shown, list) and fields(shown)["body"] == own.encode()
     if first:
         client.tell("ACKJOB", [job])  # its key stays taken, but it does not count as an expired job

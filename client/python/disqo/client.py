@@ -1,21 +1,21 @@
 """Adds jobs, and runs other commands."""
 
-import logging
 import math
 import time
-from typing import Any, Callable, Dict, Iterable, List, Optional, Sequence, Tuple, Union
+from functools import partial
+from typing import Any, Dict, Iterable, List, Optional, Sequence, Tuple, Union
 
 import redis
 
+from .adding import add_jobs
 from .compat import too_old, warn_of_old_node
-from .errors import DisqoError, Unanswered, Unreachable, WaitTimeout, code, refusal, temporary
+from .errors import Action, DisqoError, Unanswered, Unreachable, WaitTimeout, action, refusal, temporary
+from .handlers import waiting_for
 from .node import ANSWER_TIME, Command, Node, Release
 from .nodes import Nodes
 from .pauses import pauses
 from .results import Outcome, outcome_of
 from .settings import Settings
-
-log = logging.getLogger("disqo")
 
 Text = Union[str, bytes]
 
@@ -34,15 +34,17 @@ def fields(reply: List[Any]) -> Dict[str, Any]:
 class Client:
     """Speaks to the nodes of a cluster. Threads can share it.
 
-    addresses are "host:port". Later the client also uses the other nodes of the cluster.
-    options are those of redis.Redis for connections: password, username, ssl, ssl_ca_certs and
-    so on. The client connects when it is first used.
+    addresses are "host:port". While none of them works, the client uses the other nodes of the
+    cluster, unless discover is False. options are those of redis.Redis for connections: password,
+    username, ssl, ssl_ca_certs and so on. decode_responses applies to execute, pipeline, everywhere
+    and subscribe; bodies and results are always bytes. The client connects when it is first used.
     """
 
-    def __init__(self, *addresses: str, **options: Any) -> None:
-        self._nodes = Nodes(addresses or ("127.0.0.1",), options)
+    def __init__(self, *addresses: str, discover: bool = True, **options: Any) -> None:
+        self._nodes = Nodes(addresses or ("127.0.0.1",), options, discover)
+        self._options = options
         self._held: Dict[str, List[Optional[Release]]] = {}  # see getjob
-        self._settings = Settings(lambda queue: fields(self.execute("QGET", queue) or []))
+        self._settings = Settings(lambda queue: fields(self._execute(("QGET", queue), ANSWER_TIME) or []))
 
     def close(self) -> None:
         """End all connections."""
@@ -127,7 +129,7 @@ class Client:
         followup: the jobs continue accepted work, so the quotas of QSET count them but do not refuse them.
 
         If jobs are refused, the error is an AddError. If the reply is lost, it is Unanswered, and
-        the jobs may have been added.
+        the jobs may have been added. It is both if the broker itself cannot tell.
         """
         if delay and ttl is None:
             ttl = min(delay + self.settings(queue).get("ttl", USUAL_TTL), SECONDS_MAX)
@@ -165,18 +167,20 @@ class Client:
         refused = [r for r in replies if isinstance(r, Exception)]
         if refused:
             ids = [None if isinstance(r, Exception) else r.decode() for r in replies]
-            raise refusal(refused[0], ids) from refused[0]
+            worst = next((r for r in refused if action(r) is Action.REPEAT_WITH_KEY), refused[0])
+            raise refusal(worst, ids) from worst
         return [r.decode() for r in replies]
 
     def _add_jobs(self, commands: Sequence[Command], followup: bool, limit: float, repeat: bool) -> List[Any]:
         """Run ADDJOBs, and return their replies. FOLLOWUP is left out if the broker does not know it."""
         if not followup:
-            return self.pipeline(commands, limit=limit, repeat=repeat)
-        replies = self.pipeline([(*command, "FOLLOWUP") for command in commands], limit=limit, repeat=repeat)
+            return add_jobs(self._nodes, commands, limit, repeat, followup)
+        replies = add_jobs(self._nodes, [(*command, "FOLLOWUP") for command in commands], limit, repeat, followup)
         refused = [i for i, reply in enumerate(replies) if too_old(reply)]
         if refused:
             warn_of_old_node("a quota can refuse a job that continues accepted work")
-            for i, reply in zip(refused, self.pipeline([commands[i] for i in refused], limit=limit, repeat=repeat)):
+            again = add_jobs(self._nodes, [commands[i] for i in refused], limit, repeat, followup)
+            for i, reply in zip(refused, again):
                 replies[i] = reply
         return replies
 
@@ -184,9 +188,12 @@ class Client:
         """Return what QSET has set for a queue, by the names of QGET. It may be five seconds old."""
         return self._settings.of(queue)
 
-    def show(self, job: str) -> Optional[Dict[str, Any]]:
-        """Return the fields of SHOW FULL for the job with this id, or None if no node has it."""
-        reply = self.tell("SHOW", [job], "FULL")[0]
+    def show(self, job: str, *, local: bool = False) -> Optional[Dict[str, Any]]:
+        """Return the fields of SHOW FULL for the job with this id, or None if no node has it.
+
+        With local, a broker with "command-scope cluster" does not wait for its other nodes.
+        """
+        reply = self.tell("SHOW", [job], "FULL", *["LOCAL"] * local)[0]
         if isinstance(reply, Exception):
             raise DisqoError(f"cannot show job {job}: {reply}") from reply
         return fields(reply) if reply else None
@@ -203,7 +210,8 @@ class Client:
         waits = pauses()
         while True:
             try:
-                reply = self._wait_once(job, end)
+                with waiting_for(job):
+                    reply = self._wait_once(job, end)
             except (Unreachable, Unanswered):
                 if time.monotonic() >= end:
                     raise
@@ -217,38 +225,48 @@ class Client:
 
     def _wait_once(self, job: str, end: float) -> Any:
         """Return the reply to WAITJOB of the first node that can give one."""
-        lost: DisqoError
-        for node in self._nodes.in_order():
+        def ask(node: Node) -> Any:
             seconds = max(0.001, min(end - time.monotonic(), _WAIT_TIME))  # 0 would be no limit
             command = ("WAITJOB", job, math.ceil(seconds * 1000), "WITHRESULT")
-            try:
-                reply = self._run(node, [command], seconds + ANSWER_TIME)[0]
-            except DisqoError as e:
-                lost = e
-                continue
-            if not isinstance(reply, Exception):
-                return reply
-            if "wrong number of arguments" in str(reply):
-                raise DisqoError(f"{node.address} is of version 0.2, which has no results: upgrade it") from reply
-            if not temporary(reply):
-                raise DisqoError(f"cannot wait for job {job}: {reply}") from reply
-            lost = Unreachable(f"{node.address}: {reply}")
-        raise lost
+            reply = self._nodes.run(node, [command], seconds + ANSWER_TIME)[0]
+            if temporary(reply):
+                raise Unreachable(f"{node.address}: {reply}") from reply
+            return node.address, reply
+
+        address, reply = self._nodes.first(ask)
+        if not isinstance(reply, Exception):
+            return reply
+        if "wrong number of arguments" in str(reply):
+            raise DisqoError(f"{address} is of version 0.2, which has no results: upgrade it") from reply
+        raise DisqoError(f"cannot wait for job {job}: {reply}") from reply
 
     def execute(self, *command: Union[Text, int], limit: float = ANSWER_TIME) -> Any:
-        """Run any command at one of the nodes, and return its reply. Texts are bytes.
+        """Run any command at one of the nodes, and return its reply. Texts are bytes by default.
 
         If a node does not reply within limit seconds, the next one is asked. So the command may
         run twice.
         """
-        reply = self.pipeline([command], limit=limit)[0]
+        return self._decoded(self._execute(command, limit))
+
+    def _decoded(self, reply: Any) -> Any:
+        """Apply decode_responses. The connections do not, because the package itself needs bytes."""
+        if not self._options.get("decode_responses"):
+            return reply
+        if isinstance(reply, bytes):
+            return reply.decode(self._options.get("encoding", "utf-8"), self._options.get("encoding_errors", "strict"))
+        if isinstance(reply, dict):
+            return {self._decoded(name): self._decoded(value) for name, value in reply.items()}
+        return [self._decoded(part) for part in reply] if isinstance(reply, list) else reply
+
+    def _execute(self, command: Command, limit: float) -> Any:
+        reply = self._nodes.first(lambda node: self._nodes.run(node, [command], limit))[0]
         if isinstance(reply, Exception):
             raise reply
         return reply
 
     def getjob(self, queues: Sequence[Text], count: int, seconds: float, held: bool, tries: bool = False,
-               kicks: bool = False) -> Any:
-        """Return the reply to GETJOB, with counters and tokens, and tries and kicks if asked. It waits for a job.
+               kicks: bool = False, crashes: bool = False) -> Any:
+        """Return the reply to GETJOB, with counters and tokens, and the other fields if asked. It waits for a job.
 
         A held job returns to its queue when its connection ends. So nothing else uses that
         connection until release() was called for all jobs that came with it.
@@ -257,14 +275,8 @@ class Client:
         words += ["TIMEOUT", math.ceil(seconds * 1000)] if seconds else ["NOHANG"]
         words += ["HELD"] if held else []
         words += ["FROM", *queues]
-        counters = ["WITHKICKS"] * kicks + ["WITHTRIES"] * tries
-        lost: DisqoError
-        for node in self._nodes.in_order():
-            try:
-                return self._get_with(counters, node, words, seconds, held)
-            except DisqoError as e:
-                lost = e
-        raise lost
+        counters = ["WITHCRASHES"] * crashes + ["WITHKICKS"] * kicks + ["WITHTRIES"] * tries
+        return self._nodes.first(partial(self._get_with, counters, words=words, seconds=seconds, held=held))
 
     def _get_with(self, counters: List[str], node: Node, words: Command, seconds: float, held: bool) -> Any:
         """Run GETJOB with the options for counters that the node knows. The newest option comes first."""
@@ -273,7 +285,7 @@ class Client:
                 try:
                     return self._get(node, [*counters[i:], *words], seconds, held)
                 except redis.ResponseError as e:
-                    if not too_old(e):
+                    if not too_old(e) and f"'{newest}'" not in str(e):
                         raise
                     node.refuses[newest] = time.monotonic() + _REFUSAL_TIME
         reply = self._get(node, words, seconds, held)
@@ -282,7 +294,7 @@ class Client:
 
     def _get(self, node: Node, words: Command, seconds: float, held: bool) -> Any:
         kept: List[Release] = []
-        reply = self._run(node, [["GETJOB", *words]], seconds + ANSWER_TIME, kept if held else None)[0]
+        reply = self._nodes.run(node, [["GETJOB", *words]], seconds + ANSWER_TIME, kept if held else None)[0]
         if held:
             jobs = [f"{row[1].decode()}:{row[8]}" for row in reply] if isinstance(reply, list) else []
             if not jobs:
@@ -290,6 +302,8 @@ class Client:
             # Each job takes one element when it ends. The last one finds the function.
             ends = [*kept, *[None] * (len(jobs) - 1)]
             self._held.update((job, ends) for job in jobs)
+        if action(reply) is Action.OTHER_NODE_IF_ACCEPTED:
+            self._nodes.avoid(node, reply)
         if temporary(reply):
             raise Unreachable(f"{node.address}: {reply}") from reply
         if isinstance(reply, Exception):
@@ -305,14 +319,15 @@ class Client:
 
     def subscribe(self, channel: Text) -> Any:
         """Return a redis.client.PubSub of the first node that answers."""
-        lost: Exception
-        for node in self._nodes.in_order():
+        def ask(node: Node) -> Any:
+            start = time.monotonic()
             try:
                 return node.subscribe(channel)
             except DisqoError as e:
-                lost = e
-                self._nodes.lost(node)
-        raise lost
+                self._nodes.avoid(node, e, time.monotonic() - start)
+                raise
+
+        return self._nodes.first(ask)
 
     def pipeline(
         self, commands: Sequence[Command], *, limit: float = ANSWER_TIME, repeat: bool = True,
@@ -323,23 +338,15 @@ class Client:
         Error replies are returned, not raised. Without repeat, no second node is asked if the
         first one may have executed the commands. Node.run says what kept is.
         """
-        lost: DisqoError
-        for node in self._nodes.in_order():
-            try:
-                return self._run(node, commands, limit, kept)
-            except DisqoError as e:
-                lost = e
-                if not repeat and isinstance(e, Unanswered):
-                    raise
-        raise lost
+        replies = self._nodes.first(lambda node: self._nodes.run(node, commands, limit, kept, repeat), repeat)
+        return [self._decoded(reply) for reply in replies]
 
     def everywhere(self, commands: Sequence[Command], *, limit: float = ANSWER_TIME) -> List[Optional[List[Any]]]:
-        """Run commands at each node, and return its replies, or None if it does not answer.
+        """Run commands at each node, and return its replies, or None if it does not answer or is avoided.
 
         Error replies are returned, not raised. It is an error if no node answers.
         """
-        answers = self._each_node(lambda node: self._run(node, commands, limit))
-        return [*answers, *[None] * (self._nodes.count() - len(answers))]
+        return self._nodes.each(lambda node: [self._decoded(reply) for reply in self._nodes.run(node, commands, limit)])
 
     def scan(self, queue: Text, *states: str, most: int) -> List[Dict[str, Any]]:
         """Return the fields of a queue's jobs in these states, up to most from each node that answers."""
@@ -348,7 +355,7 @@ class Client:
         def scan_node(node: Node) -> List[Any]:
             cursor, rows = b"0", []
             while True:
-                reply = self._run(node, [("JSCAN", cursor, "QUEUE", queue, *words)], ANSWER_TIME)[0]
+                reply = self._nodes.run(node, [("JSCAN", cursor, "QUEUE", queue, *words, "LOCAL")], ANSWER_TIME)[0]
                 if isinstance(reply, Exception):
                     raise reply
                 cursor = reply[0]
@@ -356,21 +363,8 @@ class Client:
                 if int(cursor) == 0 or len(rows) >= most:
                     return rows[:most]
 
-        jobs = (fields(row) for rows in self._each_node(scan_node) for row in rows)
+        jobs = (fields(row) for rows in self._nodes.each(scan_node) for row in rows or [])
         return list({job["id"]: job for job in jobs}.values())
-
-    def _each_node(self, ask: Callable[[Node], List[Any]]) -> List[List[Any]]:
-        """Return the answers of all nodes that give one."""
-        answers = []
-        lost: DisqoError
-        for node in self._nodes.in_order():
-            try:
-                answers.append(ask(node))
-            except DisqoError as e:
-                lost = e
-        if not answers:
-            raise lost
-        return answers
 
     def tell(
         self, command: str, jobs: Sequence[str], *words: Union[Text, int],
@@ -378,49 +372,19 @@ class Client:
     ) -> List[Any]:
         """Run ACKJOB, NACK, BURY, WORKING or SHOW for each job, and return the replies, with errors.
 
-        Nodes pass on an ACKJOB, but the others work only at a node that has the job. So more nodes
-        are asked about the jobs that one does not know.
+        Any node passes the command on to the job's owner. Another node is asked only after a temporary error.
         """
         replies: Dict[str, Any] = {}
-        unknown = list(jobs)
-        lost: Optional[Exception] = None
-        nodes = self._nodes.in_order()
-        for node in nodes:
-            try:
-                answers = self._run(node, [(command, job, *words) for job in unknown], limit)
-            except (DisqoError, redis.RedisError) as e:
-                lost = e
-                continue
-            replies.update(zip(unknown, answers))
-            lost = next(filter(temporary, answers), lost)
-            unknown = [job for job in unknown if not _settled(command, replies[job])]
-            if not unknown:
-                break
-        else:
-            if lost or len(nodes) < self._nodes.count():  # one that has the job may come back
-                error = lost or Unreachable("no node that can be reached has the job")
-                replies.update((job, error) for job in unknown)
-        return [replies[job] for job in jobs]
+        pending = list(jobs)
 
-    def _run(self, node: Node, commands: Sequence[Command], limit: float,
-             kept: Optional[List[Release]] = None) -> List[Any]:
-        """Run commands at a node, and note whether it answers."""
+        def ask(node: Node) -> None:
+            replies.update(zip(pending, self._nodes.run(node, [(command, job, *words) for job in pending], limit)))
+            pending[:] = [job for job in pending if temporary(replies[job])]
+            if pending:
+                raise Unreachable(f"{node.address}: {replies[pending[0]]}")
+
         try:
-            replies = node.run(commands, limit, kept)
-        except DisqoError as e:
-            self._avoid(node, e)
-            raise
-        self._nodes.answered(node)
-        return replies
-
-    def _avoid(self, node: Node, error: Exception) -> None:
-        wait, news = self._nodes.lost(node)
-        if news:
-            log.warning("a node does not answer; it is not used for %.1f s: %s", wait, error)
-
-
-def _settled(command: str, reply: Any) -> bool:
-    """Whether it is of no use to ask another node about the job."""
-    if temporary(reply) or code(reply) == "NOJOB":
-        return False
-    return command in ("ACKJOB", "WORKING") or reply not in (None, 0)
+            self._nodes.first(ask)
+        except (DisqoError, redis.RedisError) as e:
+            return [replies.get(job, e) for job in jobs]
+        return [replies[job] for job in jobs]

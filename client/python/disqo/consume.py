@@ -36,6 +36,11 @@ class Fetcher:
         self._thread = threading.Thread(target=self._run, name="disqo-fetch", daemon=True)
         self._thread.start()
 
+    @property
+    def closed(self) -> bool:
+        """Whether close was called."""
+        return self._closed
+
     def ask(self, count: int) -> None:
         """Get up to count jobs."""
         self.busy = True

@@ -15,6 +15,7 @@ from .reasons import shorten
 log = logging.getLogger("disqo")
 
 _PAUSE_MAX = 300  # seconds
+_KEY_TIME = 3600  # seconds for which a job's successor is not added again
 
 
 def pause(tries: int) -> int:
@@ -34,6 +35,11 @@ def fail(client: Client, leases: Leases, delivery: str, tries: int, reason: str,
 def bury(leases: Leases, delivery: str, reason: str) -> None:
     """Make a job dead."""
     leases.finish(delivery, "BURY", "REASON", shorten(reason))
+
+
+def give_back(leases: Leases, delivery: str, body: Optional[Text] = None) -> None:
+    """Return a job that was cancelled or never started. That uses up no try."""
+    _nack(leases, delivery, ("NACK", "FREE"), _changes(body))
 
 
 def postpone(client: Client, leases: Leases, delivery: str, tries: int, seconds: int, group: bool,
@@ -98,13 +104,14 @@ def _add_successor(client: Client, job: Dict[str, Any], tries: int, seconds: int
         job["queue"], job["body"], delay=seconds, retry=job["retry"], priority=job["priority"], replicate=job["repl"],
         maxtries=max(1, job["max-tries"] - tries) if job["max-tries"] else None,
         backoff=(job["backoff-base"], job["backoff-max"]) if job["backoff-base"] else None,
-        keep=job.get("keep") or None, group=job.get("group"), followup=True)
+        keep=job.get("keep") or None, group=job.get("group"), followup=True,
+        unique=b"%s:%d:postponed" % (job["id"], job.get("kicks", 0)), unique_for=_KEY_TIME)
 
 
 def show(client: Client, delivery: str) -> Optional[Dict[str, Any]]:
     """Return the fields of a job, or None if no node shows them."""
     try:
-        job = client.show(delivery.partition(":")[0])
+        job = client.show(delivery.partition(":")[0], local=True)
     except DisqoError:
         return None
     return job if job and job["state"] != b"acked" else None

@@ -1,46 +1,63 @@
 """The jobs that a channel of kombu has got and not finished."""
 
+import functools
 import logging
 import os
 import sys
 import threading
+import time
 from dataclasses import dataclass
-from typing import Any, Dict, Optional, Set, Union
+from typing import Any, Callable, Dict, Optional, Set, Union
 
-from . import celery_worker
+from . import celery_cancel
+from .client import Client
+from .errors import code
 from .failures import bury, pause
 from .inbox import Inbox
 from .leases import Fallback, Leases
 from .reasons import describe, shorten, trace_of, with_trace
+from .reports import Reports
 
 log = logging.getLogger("disqo")
 
 _CONNECTIONS_MAX = 500  # jobs if there is no prefetch limit, but each may need its connection
+_REPORTS_MAX = 100  # pending reports, at which the channel stops fetching
+_REPORT_TIME = 10.0  # seconds to wait for a pending report; longer than its pauses
+_SOON = 2.0  # seconds before its eta from which a task needs a place in the pool
 
 
 @dataclass
 class _Entry:
+    delivery: str  # the latest id:token
     queue: str
     delay: int  # seconds that it waits if it is rejected
+    due: float = 0  # the time.monotonic() of its eta
+    lost: bool = False  # its lease has ended
     passed_on: bool = False  # a consumer has got it
     crashed: bool = False  # that consumer has raised an error
 
 
 class Held:
-    """kombu's quality of service. A tag is the id:token of a delivery."""
+    """kombu's quality of service. A tag is the id:token with which the channel first got a job."""
 
     def __init__(self, channel: Any, prefetch_count: int = 0) -> None:
         self.prefetch_count = prefetch_count  # how many jobs the channel may hold; 0: no limit
+        self.changed = threading.Event()  # set when a job has left the channel
+        self._client: Client = channel.connection.disqo
+        self._reports = Reports(self._on_change)
         self._leases: Leases = channel.connection.leases
         self._inbox: Inbox = channel.connection.inbox
         self._jobs_max = _CONNECTIONS_MAX if channel.held else 0
         self._lock = threading.Lock()
         self._jobs: Dict[str, _Entry] = {}
+        self._tags: Dict[str, str] = {}  # by the ids of the jobs
         self._exempt: Set[str] = set()  # the jobs that do not count for the prefetch limit
         self._process = os.getpid()
 
     def can_consume(self) -> bool:
         """Whether the channel may get another job."""
+        if len(self._reports) >= _REPORTS_MAX:
+            return False
         if self.prefetch_count:
             return self._prefetched() < self.prefetch_count
         return not self._jobs_max or len(self._jobs) < self._jobs_max
@@ -51,6 +68,21 @@ class Held:
 
     def _prefetched(self) -> int:
         return len(self._jobs) - len(self._exempt)
+
+    def unfinished(self) -> Set[str]:
+        """Return the tags of the jobs that have not ended, except those that wait for a later eta."""
+        soon = time.monotonic() + _SOON
+        return {tag for tag, job in self._jobs.copy().items() if job.due < soon}
+
+    def await_reports(self) -> None:
+        """Wait a limited time until the broker has heard of all jobs that have ended."""
+        self._reports.wait(_REPORT_TIME)
+
+    def set_due(self, tag: str, seconds: float) -> None:
+        """Note that a job waits in the worker for so many seconds."""
+        entry = self._jobs.get(tag)
+        if entry:
+            entry.due = time.monotonic() + seconds
 
     def exempt(self, tag: str) -> None:
         """Keep a job, but no longer count it for the prefetch limit."""
@@ -71,14 +103,50 @@ class Held:
         If it is rejected, it comes again at once the first time, as with Redis, and then after pauses.
         """
         with self._lock:
-            self._jobs[tag] = _Entry(queue, pause(tries))
-        self._leases.keep(tag, lambda: self._inbox.put(lambda: self._lost(tag)))
+            self._jobs[tag] = _Entry(tag, queue, pause(tries))
+            self._tags[_id(tag)] = tag
+        self._leases.keep(tag, lambda: self._on_lost(tag, tag))
 
-    def _lost(self, tag: str) -> None:
-        if tag not in self._jobs:
+    def adopt(self, delivery: str) -> bool:
+        """Take a delivery of a job that the channel still has, as after an outage. If so, it must not run again."""
+        with self._lock:
+            tag = self._tags.get(_id(delivery), "")
+            entry = self._jobs.get(tag)
+            if entry:
+                stale, entry.delivery, entry.lost = entry.delivery, delivery, False
+                self._leases.keep(delivery, lambda: self._on_lost(tag, delivery))
+        if entry and stale != delivery:
+            self._leases.end(stale)
+            self._client.release(stale)
+        return entry is not None
+
+    def _on_lost(self, tag: str, delivery: str) -> None:
+        entry = self._jobs.get(tag)
+        if entry and entry.delivery == delivery:
+            entry.lost = True
+            self._inbox.put(lambda: self._cancel(tag))
+
+    def is_lost(self, tag: str) -> bool:
+        """Whether another worker may have a job, which should then not start here."""
+        entry = self._jobs.get(tag)
+        return entry is None or entry.lost
+
+    def has_ended(self, delivery: str) -> bool:
+        """Whether a delivery has overtaken this channel's late report of the same job, which has now ended it."""
+        if _id(delivery) not in map(_id, self._reports.deliveries()):
+            return False
+        self._reports.wait(_REPORT_TIME, _id(delivery))
+        reply = self._client.tell("WORKING", [delivery])[0]
+        ended = reply == 0 or code(reply) == "NOJOB"
+        if ended:
+            self._client.release(delivery)
+        return bool(ended)
+
+    def _cancel(self, tag: str) -> None:
+        if tag not in self._jobs or not self.is_lost(tag):
             return
         log.warning("the lease of job %s has ended, so another worker may have it", tag)
-        if celery_worker.cancel(tag):
+        if celery_cancel.cancel(tag):
             self.give_back(tag)
 
     def queue_of(self, tag: str) -> Optional[str]:
@@ -106,41 +174,60 @@ class Held:
         """The job is done."""
         self.finish(tag, "ACKJOB")
 
+    def ack_late(self, tag: str) -> None:
+        """The job is done, although the channel has given it back."""
+        if os.getpid() == self._process:
+            self._reports.send(tag, lambda: self._leases.finish(tag, "ACKJOB"))
+
     def reject(self, tag: str, requeue: bool = False) -> None:
         """Queue the job again, or end it as failed."""
-        entry = self._forget(tag)
+        entry = self._jobs.get(tag)
         if entry and requeue:
             delay = ["DELAY", str(entry.delay)] if entry.delay else []
-            self._leases.finish(tag, "NACK", *delay)
+            self.finish(tag, "NACK", *delay)
         elif entry:
             error = sys.exc_info()[1]  # Celery rejects an unknown or invalid task while it handles the error
             reason = with_trace(f"rejected: {describe(error)}", trace_of(error)) if error else "rejected"
-            self._leases.finish(tag, "ACKJOB", "FAILED", shorten(reason))
+            self.finish(tag, "ACKJOB", "FAILED", shorten(reason))
 
     def finish(self, tag: str, *command: Union[str, bytes, int], otherwise: Optional[Fallback] = None) -> None:
         """End a delivery as Leases.finish does, unless it has ended."""
-        if self._forget(tag):
-            self._leases.finish(tag, *command, otherwise=otherwise)
+        self._report(tag, lambda delivery: self._leases.finish(delivery, *command, otherwise=otherwise))
 
     def bury(self, tag: str, reason: str) -> None:
         """Make a job dead."""
-        entry = self._forget(tag)
+        entry = self._jobs.get(tag)
         if entry:
             log.error("job %s of %s is dead: %s", tag, entry.queue, reason.partition("\n")[0])
-            bury(self._leases, tag, reason)
+            self._report(tag, lambda delivery: bury(self._leases, delivery, reason))
 
-    def _forget(self, tag: str) -> Optional[_Entry]:
+    def _report(self, tag: str, send: Callable[[str], None]) -> None:
+        delivery = self._forget(tag)
+        if delivery:
+            self._reports.send(tag, functools.partial(send, delivery))
+            self._on_change()
+
+    def _forget(self, tag: str) -> Optional[str]:
+        """Return the delivery to report, or None if it has ended or belongs to the parent of this process."""
+        if os.getpid() != self._process:
+            return None
         with self._lock:
-            full = not Held.can_consume(self)
             self._exempt.discard(tag)
             entry = self._jobs.pop(tag, None)
-        if full:
-            self._inbox.wake()
-        return entry
+            if entry:
+                self._tags.pop(_id(tag), None)
+        return entry.delivery if entry else None
+
+    def _on_change(self) -> None:
+        self.changed.set()
+        self._inbox.wake()
 
     def give_back(self, *tags: str) -> None:
         """Return jobs to their queues without a failure."""
-        self._leases.give_back([tag for tag in tags if self._forget(tag)])
+        deliveries = [delivery for delivery in map(self._forget, tags) if delivery]
+        if deliveries:
+            self._leases.give_back(deliveries)
+            self._on_change()
 
     def give_back_waiting(self, queue: str) -> None:
         """Return the jobs of a queue that no consumer has got yet."""
@@ -154,5 +241,10 @@ class Held:
             if entry.crashed:
                 self.reject(tag, requeue=True)
         self.give_back(*self._jobs.copy())
+        self.await_reports()
 
     restore_unacked_once = restore_unacked
+
+
+def _id(delivery: str) -> str:
+    return delivery.partition(":")[0]

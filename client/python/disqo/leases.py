@@ -2,13 +2,14 @@
 
 import logging
 import math
+import os
 import threading
 import time
 from typing import Callable, Dict, List, Optional, Sequence, Set, Union
 
 from .client import Client
 from .compat import too_old, warn_of_old_node
-from .errors import code, temporary
+from .errors import Action, action, code, temporary
 from .node import ANSWER_TIME, Command
 from .pauses import pauses
 from .reasons import with_short_reason
@@ -21,9 +22,16 @@ _SHORTEST = 1.0
 _USUAL = 300.0  # what the broker gives if the producer says nothing
 _BEAT_PARTS = 3
 _AGAIN = 0.2  # after an error
+_BEAT_TIME_MIN = 0.5  # the shortest wait for a reply to WORKING
+_REPORT_PAUSE_MAX = 1.0  # after an outage, a report should arrive before the job is delivered again
 
 Fallback = Callable[[Exception], Command]
 """Gets the broker's refusal, and returns another command that ends the delivery, without the job's id."""
+
+
+def repeats(job: str) -> bool:
+    """Whether a job comes again if nobody acknowledges it: its id ends in an odd digit."""
+    return job.partition(":")[0][-1] in "13579bdf"
 
 
 class Lease:
@@ -38,10 +46,6 @@ class Lease:
         self.next = now + _FIRST_BEAT
         self.last = False  # the broker does not prolong it any more
         self.told = False  # lost was called
-
-    def repeats(self) -> bool:
-        """Whether the job comes again if nobody acknowledges it: its id ends in an odd digit."""
-        return self.job.partition(":")[0][-1] in "13579bdf"
 
     def update(self, asked: float, reply: object) -> bool:
         """Note the reply to WORKING, None for no reply. Return False if the job cannot be kept.
@@ -73,6 +77,12 @@ class Leases:
 
     def __init__(self, client: Client) -> None:
         self._client = client
+        self._inherited: Set[str] = set()  # the jobs of the parent process
+        self._reset()
+
+    def _reset(self) -> None:
+        self._pid = os.getpid()
+        self._last_attempt = threading.Event()
         self._changed = threading.Condition()
         self._leases: Dict[str, Lease] = {}
         self._beating: Set[str] = set()
@@ -80,8 +90,15 @@ class Leases:
         self._closed = False
         self._thread: Optional[threading.Thread] = None
 
+    def _notice_fork(self) -> None:
+        """In a child process, leave the jobs, the lock and the thread to the parent."""
+        if self._pid != os.getpid():
+            self._inherited.update(self._leases)
+            self._reset()
+
     def keep(self, job: str, lost: Callable[[], None]) -> None:
         """Keep a job that was just delivered. lost is called if another worker may get it."""
+        self._notice_fork()
         with self._changed:
             lease = self._leases[job] = Lease(job, lost)
             if self._thread is None:
@@ -95,6 +112,7 @@ class Leases:
 
         It waits for a WORKING that is on its way: after a NACK it would hold the job back.
         """
+        self._notice_fork()
         with self._changed:
             lease = self._leases.pop(job, None)
             while job in self._beating:
@@ -102,30 +120,38 @@ class Leases:
             return lease.until if lease else time.monotonic()
 
     def finish(self, job: str, *command: Union[str, bytes, int], otherwise: Optional[Fallback] = None) -> None:
-        """Send how a job ended to one node after another until one answers, or the lease ends.
+        """Send how a job ended to one node after another until one answers.
+
+        A success goes without the token, so that it counts even if it is late. It is repeated until stop_repeating(),
+        and so is a retry with a new body. Other reports are repeated until the lease ends.
 
         A result or a failure that no node takes is left out, so that the job does not run again because of it.
         otherwise is called if the broker refuses the command, or has no memory for it.
         """
         until = self.end(job)
+        if job in self._inherited:
+            return
+        success = command[0] == "ACKJOB" and command[1:2] != ("FAILED",)
+        if success or "BODY" in command:
+            until = math.inf
         try:
-            self._tell(job, until, command, otherwise)
+            self._tell(job.partition(":")[0] if success else job, until, command, otherwise)
         finally:
             self._client.release(job)
 
     def _tell(self, job: str, until: float, command: Command, otherwise: Optional[Fallback]) -> None:
-        for wait in pauses():
+        for wait in pauses(_REPORT_PAUSE_MAX):
             name, *words = command
             reply = self._client.tell(str(name), [job], *words)[0]
             if not isinstance(reply, Exception):
                 return
-            refused = not temporary(reply) or code(reply) == "OOM"
-            final = not temporary(reply) or time.monotonic() + wait > until
+            refused = action(reply) in (Action.GIVE_UP, Action.OTHER_NODE_IF_ACCEPTED)
+            final = not temporary(reply) or time.monotonic() + wait > until or self._last_attempt.is_set()
             falls_back = otherwise is not None and too_old(reply)
             shorter = with_short_reason(command, reply)
             if shorter:
                 command = shorter
-            elif name == "ACKJOB" and words and (final or refused):
+            elif name == "ACKJOB" and words and refused:
                 (drop_result if words[0] == "RESULT" else _drop_failure)(job, reply)
                 command = [name]
             elif words[:1] == ["GROUP"] and not temporary(reply) and not falls_back:
@@ -137,10 +163,12 @@ class Leases:
                 log.error("the broker did not hear %s for job %s, so it comes again: %s", name, job, reply)
                 return
             else:
-                time.sleep(wait)
+                self._last_attempt.wait(wait)
 
     def give_back(self, jobs: Sequence[str]) -> None:
         """Return jobs that were not done to their queues. That uses up no try."""
+        self._notice_fork()
+        jobs = [job for job in jobs if job not in self._inherited]
         if not jobs:
             return
         for job in jobs:
@@ -155,25 +183,32 @@ class Leases:
             log.warning("%d jobs could not be given back; they come again when their RETRY is "
                         "over: %s", len(errors), errors[0])
 
+    def stop_repeating(self) -> None:
+        """From now on, give up on a report after its next attempt."""
+        self._notice_fork()
+        self._last_attempt.set()
+
     def close(self) -> None:
-        """Stop keeping jobs."""
+        """Stop keeping jobs, and repeating reports."""
+        self.stop_repeating()
         with self._changed:
             self._closed = True
             self._changed.notify_all()
 
     def _run(self) -> None:
+        pid = os.getpid()
         while True:
             due = self._wait()
-            if not due:
+            if not due or pid != os.getpid():  # under gevent, a fork copies this thread
                 return
             asked = time.monotonic()
             replies: List[object] = [None] * len(due)
             ask = [i for i, lease in enumerate(due) if not lease.last]
             if ask:
                 # Leave time to ask another node before the first lease ends, unless that is too late.
-                left = min((due[i].sure_until - asked for i in ask if not due[i].told), default=ANSWER_TIME)
+                left = min((due[i].sure_until - asked for i in ask if due[i].sure_until > asked), default=ANSWER_TIME)
                 answers = self._client.tell(
-                    "WORKING", [due[i].job for i in ask], limit=max(_AGAIN, min(left, ANSWER_TIME)))
+                    "WORKING", [due[i].job for i in ask], limit=max(_BEAT_TIME_MIN, min(left / 2, ANSWER_TIME)))
                 for i, answer in zip(ask, answers):
                     replies[i] = answer
             self._note(due, asked, replies)
@@ -202,7 +237,7 @@ class Leases:
                     del self._leases[lease.job]
                 elif time.monotonic() < lease.until:
                     continue
-                if lease.repeats() and not lease.told:  # nobody else gets an at-most-once job
+                if repeats(lease.job) and not lease.told:  # nobody else gets an at-most-once job
                     lease.told = True
                     lost.append(lease)
             self._changed.notify_all()

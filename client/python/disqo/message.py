@@ -14,10 +14,12 @@ GROUP = "MessageGroupId"  # the property with the group of a message, as in komb
 _STEP_MAX = 9  # kombu's Redis transport treats higher priorities as this one
 _TRANSIENT = 1  # AMQP's delivery_mode
 _REPEAT_TIME = 60  # seconds in which a message may be published again without being added twice
+_FOLLOWUP_REPEAT_TIME = 3600  # the same for accepted work, which is repeated through outages
 
 
 def options(message: Dict[str, Any], retry: int, priority: int, key: str = "",
-            keep: Optional[float] = None, ttl: int = SECONDS_MAX, delayed: bool = True) -> List[Union[str, bytes, int]]:
+            keep: Optional[float] = None, ttl: int = SECONDS_MAX, delayed: bool = True,
+            followup: bool = False) -> List[Union[str, bytes, int]]:
     """Return the options of ADDJOB for a message.
 
     The job is queued in the last second before its eta, and its ttl counts from then. The worker of
@@ -38,7 +40,7 @@ def options(message: Dict[str, Any], retry: int, priority: int, key: str = "",
     if priority != USUAL_PRIORITY:
         words += ["PRIORITY", priority]
     if key and not reply:
-        words += ["UNIQUE", key, "FOR", _REPEAT_TIME]
+        words += ["UNIQUE", key, "FOR", _FOLLOWUP_REPEAT_TIME if followup else _REPEAT_TIME]
     if keep and not reply:
         words += ["KEEP", math.ceil(float(keep))]
     group = message["properties"].get(GROUP)

@@ -1,120 +1,253 @@
-"""The nodes of a cluster, in the order in which they are tried."""
+"""The nodes of a cluster: which ones there are, which ones work, and in which order they are tried."""
 
+import logging
 import os
 import random
 import threading
 import time
 import weakref
-from typing import Any, Dict, Iterable, List, Tuple
+from typing import Any, Callable, Dict, Iterable, List, Optional, Sequence, TypeVar
 from urllib.parse import urlsplit
 
 import redis
 
-from .errors import DisqoError
-from .node import Node
+from .connection import Endpoint
+from .errors import DisqoError, Unanswered, Unreachable, broke
+from .node import ANSWER_TIME, Command, Node, Release
+
+log = logging.getLogger("disqo")
 
 DEFAULT_PORT = 7711
 
-_FIRST_PAUSE = 0.1  # seconds until a node is used again after its first failure
-_LONGEST_PAUSE = 10.0  # the same after many
+_FIRST_PAUSE = 0.1  # seconds until a node is probed after its first failure
+_LONGEST_PAUSE = 5.0  # the same after many
 _NEWS_AGAIN = 8  # after so many failures in a row, there is another line in the log
+_GREETING_TIME = 1.5  # seconds for each step of connecting, if another node could take the command
+_PROBE_WAIT = 0.1  # seconds for which a call waits for the probes that it has started
 _LIST_TIME = 1.0
 _LIST_AGAIN = 10.0  # nodes are added and replaced while a client runs
 
 _all: "weakref.WeakSet[Nodes]" = weakref.WeakSet()
 
+T = TypeVar("T")
+
 
 class Nodes:
-    """Knows the nodes that the user named, and those that HELLO named."""
+    """Knows the nodes that the user named, and those that HELLO named.
 
-    def __init__(self, addresses: Iterable[str], options: Dict[str, Any]) -> None:
+    A node that fails is avoided: it is used only if all others fail too. That ends when it answers a probe, which runs
+    in a thread of its own. So calls do not wait for the same frozen node again and again.
+    """
+
+    def __init__(self, addresses: Iterable[str], options: Dict[str, Any], discover: bool = True) -> None:
         self._options = options
+        self._discover = discover
+        self._pid = os.getpid()
         self._lock = threading.Lock()
-        self._list: List[Node] = []
+        self._closed = False
+        self._list_at = 0.0  # time.monotonic() when a node is asked for the others
+        places = []
         for address in addresses:
             if not isinstance(address, str) or "/" in address or "@" in address:
                 raise ValueError(
                     f"an address is host:port, not {address!r}; password and ssl are options")
             parts = urlsplit("//" + address)
-            self._add(parts.hostname or "127.0.0.1", parts.port or DEFAULT_PORT)
-        self._given = {n.address for n in self._list}
+            places.append((parts.hostname or "127.0.0.1", parts.port or DEFAULT_PORT))
+        self._hosts = [host for host, _ in places]
+        self._list = [Node(Endpoint(*place), options) for place in dict.fromkeys(places)]
         _all.add(self)
 
-    def _add(self, host: str, port: int) -> None:
-        if all(n.address != f"{host}:{port}" for n in self._list):
-            self._list.append(Node(host, port, self._options))
+    def first(self, ask: Callable[[Node], T], repeat: bool = True, skip: int = 0) -> T:
+        """Call ask for one node after another until it raises no DisqoError, and return its result.
 
-    def in_order(self) -> List[Node]:
-        """Return the nodes that may be used now, or else the one whose turn is next."""
-        now = time.monotonic()
-        with self._lock:
-            usable = [n for n in self._list if n.not_until <= now]
-            return usable or [min(self._list, key=lambda n: n.not_until)]
-
-    def count(self) -> int:
-        """Return how many nodes are known."""
-        with self._lock:
-            return len(self._list)
-
-    def lost(self, node: Node) -> Tuple[float, bool]:
-        """Note that a node did not answer, and move it to the end of the list.
-
-        Return for how many seconds it is not used, and whether its failure is news.
+        Without repeat, Unanswered ends the search. skip is how many working nodes are passed over at first.
         """
-        with self._lock:
-            if node.not_until > time.monotonic():
-                return 0.0, False  # another thread has noted it
-            news = node.failures % _NEWS_AGAIN == 0
-            wait = min(_FIRST_PAUSE * 2 ** min(node.failures, 10), _LONGEST_PAUSE)
-            wait *= random.uniform(0.5, 1.5)
-            node.failures += 1
-            node.not_until = time.monotonic() + wait
-            node.list_at = 0.0
-            self._list.sort(key=lambda n: n is node)
-            return wait, news
+        tried: List[Node] = []
+        error: DisqoError = Unreachable("no node is known")
+        one_works = False
+        self._start_probes()
+        while True:
+            left = [node for node in self._in_order(skip) if node not in tried]
+            if not left or (one_works and left[0].avoided):
+                raise error
+            node = left[0]
+            tried.append(node)
+            try:
+                return ask(node)
+            except Unanswered as e:
+                if not repeat:
+                    raise
+                error = e
+            except DisqoError as e:
+                if not isinstance(error, Unanswered):  # the caller must learn that the command may have run
+                    error = e
+            one_works = one_works or not node.avoided
 
-    def answered(self, node: Node) -> None:
-        """Note that a node works. From time to time, ask it for the others."""
+    def each(self, ask: Callable[[Node], T]) -> List[Optional[T]]:
+        """Return what ask returns for each working node, and None for each other. It is an error if none answers."""
+        answers = dict([self.first(lambda node: (node, ask(node)))])
+        nodes = self._in_order()
+        for node in nodes:
+            if node not in answers and not node.avoided:
+                try:
+                    answers[node] = ask(node)
+                except DisqoError:
+                    continue
+        # A node can have a configured and a discovered address.
+        silent = {node.identity for node in nodes} - {node.identity for node in answers}
+        return [*answers.values(), *[None] * len(silent)]
+
+    def _in_order(self, skip: int = 0) -> List[Node]:
+        """Return the configured nodes that work, then the discovered ones, then the avoided ones."""
+        with self._lock:
+            avoided = [n for n in self._list if n.avoided]
+            working = [n for n in self._list if not n.avoided]
+        failed = {n.identity for n in avoided}
+        working.sort(key=lambda n: (n.endpoint.discovered, n.identity in failed))
+        avoided.sort(key=lambda n: (round(n.waited), n.endpoint.discovered))
+        skip %= len(working) or 1
+        return working[skip:] + working[:skip] + avoided
+
+    def run(self, node: Node, commands: Sequence[Command], limit: float,
+            kept: Optional[List[Release]] = None, repeat: bool = True,
+            on_lost_reply: Callable[[Unanswered], None] = lambda _: None) -> List[Any]:
+        """Run commands as Node.run does, and note whether the node answers.
+
+        A configured address may be a load balancer. So if its connection breaks, it gets a second one at once.
+        """
+        second_chance = not node.endpoint.discovered
+        unanswered: Optional[Unanswered] = None
+        while True:
+            start = time.monotonic()
+            try:
+                replies = node.run(commands, limit, kept, self._greeting_time(node, limit))
+            except DisqoError as e:
+                self._learn(node)
+                if isinstance(e, Unanswered):
+                    unanswered = e
+                    on_lost_reply(e)
+                if not (second_chance and broke(e)):
+                    self.avoid(node, e, 0 if broke(e) else time.monotonic() - start)
+                    raise unanswered or e
+                node.close()
+                if unanswered and not repeat:
+                    raise
+                second_chance = False
+            else:
+                self._answered(node)
+                return replies
+
+    def _greeting_time(self, node: Node, limit: float) -> Optional[float]:
+        """Return a short timeout for connecting if there is another node to try, and the user has set none."""
+        if "socket_connect_timeout" in self._options or all(n is node or n.avoided for n in self._list):
+            return None
+        return min(limit, _GREETING_TIME)
+
+    def avoid(self, node: Node, error: Exception, waited: float = 0) -> None:
+        """Note that a node has failed, after so many seconds of waiting for it."""
+        node.close()
         now = time.monotonic()
         with self._lock:
-            node.failures, node.not_until = 0, 0.0
-            if node.list_at > now:
-                return
-            node.list_at = now + _LIST_AGAIN
-        try:
-            reply = node.run([("HELLO",)], _LIST_TIME)[0]
-        except (DisqoError, redis.RedisError):
-            return  # it is asked again later
-        if isinstance(reply, list):
-            # 1, the own id, then id, host, port and priority of each node
-            self._update([(host.decode(), int(port)) for _, host, port, *_ in reply[2:] if host])
+            node.waited = waited
+            self._list = sorted(self._list, key=lambda n: n is node)
+            if node.avoided and node.probe_at > now:
+                return  # another call has noted it
+            news = node.failures % _NEWS_AGAIN == 0
+            pause = min(_FIRST_PAUSE * 2 ** min(node.failures, 10) + waited, _LONGEST_PAUSE)
+            node.avoided, node.probe_at = True, now + pause * random.uniform(0.5, 1.5)
+            node.failures += 1
+        if news:
+            log.warning("a node does not answer; it is avoided until it does: %s", error)
 
-    def _update(self, named: List[Tuple[str, int]]) -> None:
-        """Add the nodes that HELLO named. Remove others, unless they work or the user gave them."""
-        stay = self._given | {f"{host}:{port}" for host, port in named}
+    def _start_probes(self) -> None:
+        """Probe the avoided nodes that are due. If all are avoided, the call itself tries them."""
+        self.notice_fork()
+        now = time.monotonic()
         with self._lock:
-            for host, port in named:
-                self._add(host, port)
-            for node in [n for n in self._list if not n.list_at and n.address not in stay]:
-                self._list.remove(node)
+            self._closed = False
+            if all(n.avoided for n in self._list):
+                return
+            due = [n for n in self._list if n.avoided and not n.probing and n.probe_at <= now]
+            for node in due:
+                node.probing = True
+        for node in due:
+            probe = threading.Thread(target=self._probe, args=(node,), name="disqo-probe", daemon=True)
+            try:
+                probe.start()
+            except RuntimeError:  # the interpreter is shutting down, or has no threads left
+                node.probing = False
+            else:
+                probe.join(max(0, now + _PROBE_WAIT - time.monotonic()))
+
+    def _probe(self, node: Node) -> None:
+        start = time.monotonic()
+        try:
+            node.run([("PING",)], ANSWER_TIME)
+            with self._lock:
+                node.avoided = False  # its failures count until it has answered a real command
+        except (DisqoError, redis.RedisError) as e:
+            self.avoid(node, e, time.monotonic() - start)
+        finally:
+            node.probing = False
+            if self._closed:
                 node.close()
 
-    def close(self) -> None:
-        """End all connections."""
+    def _answered(self, node: Node) -> None:
+        """Note that a node works. From time to time, ask it for the others."""
+        self._learn(node)
+        now = time.monotonic()
         with self._lock:
+            node.failures, node.avoided = 0, False
+            if not self._discover or self._list_at > now:
+                return
+            self._list_at = now + _LIST_AGAIN
+        try:
+            node.endpoint.note_hello(node.run([("HELLO",)], _LIST_TIME, None, _LIST_TIME)[0])
+        except (DisqoError, redis.RedisError):
+            return  # it is asked again later
+        self._learn(node)
+
+    def _learn(self, source: Node) -> None:
+        """Replace the discovered nodes with those that a node has just named."""
+        members, source.endpoint.members = source.endpoint.members, None
+        if members is None or not self._discover:
+            return
+        with self._lock:
+            self._list_at = time.monotonic() + _LIST_AGAIN
+            new = dict(members)
+            nodes = []
+            for node in self._list:
+                at = node.endpoint
+                if not at.discovered or node is source or members.get((at.host, at.port)) == at.id:
+                    nodes.append(node)
+                    new.pop((at.host, at.port), None)
+                else:
+                    node.close()
+            for (host, port), id in new.items():
+                names = list(dict.fromkeys([*self._hosts, host]))
+                nodes.append(Node(Endpoint(host, port, discovered=True, id=id, names=names), self._options))
+            self._list = nodes
+
+    def close(self) -> None:
+        """End all connections. The next call makes new ones."""
+        self.notice_fork()
+        with self._lock:
+            self._closed = True
             for node in self._list:
                 node.close()
 
-    def after_fork(self) -> None:
-        """Make the nodes usable in a child process, which must not share connections."""
-        self._lock = threading.Lock()
-        for node in self._list:
-            node.forget_connections()
+    def notice_fork(self) -> None:
+        """Make the nodes usable in a child process. Each call checks this, because a fork from C runs no hooks."""
+        if self._pid != os.getpid():
+            self._lock = threading.Lock()
+            for node in self._list:
+                node.forget_connections()
+            self._pid = os.getpid()
 
 
 def _after_fork() -> None:
     for nodes in list(_all):
-        nodes.after_fork()
+        nodes.notice_fork()
 
 
 os.register_at_fork(after_in_child=_after_fork)

@@ -9,7 +9,8 @@ from kombu.utils.imports import symbol_by_name
 log = logging.getLogger("disqo")
 
 _OF_CONNECTIONS = (
-    "socket_timeout", "socket_connect_timeout", "socket_keepalive", "socket_keepalive_options", "client_name")
+    "socket_timeout", "socket_connect_timeout", "socket_keepalive", "socket_keepalive_options", "client_name",
+    "discover")
 
 # kombu reads these itself. The broker always confirms a message.
 _OF_KOMBU = (

@@ -6,6 +6,7 @@ import redis
 from kombu.transport import virtual
 from kombu.transport.base import to_rabbitmq_queue_arguments
 
+from . import celery_followups
 from .bindings import Bindings, Row
 from .client import Client
 from .errors import Unreachable, code
@@ -38,7 +39,7 @@ class Routing(virtual.Channel):  # type: ignore[misc]
     def _queue_bind(self, exchange: str, routing_key: str, pattern: Optional[str], queue: str) -> None:
         row = (routing_key or "", pattern or "", queue)
         if self._is_stored(exchange, row):
-            self._bindings.add([(exchange, row)])
+            celery_followups.persist(lambda: self._bindings.add([(exchange, row)]))
 
     def _bind_again(self, queues: Iterable[str]) -> None:
         """Store the bindings of queues again, for a broker that has lost or refused them."""
@@ -110,5 +111,5 @@ class Routing(virtual.Channel):  # type: ignore[misc]
 
     def _in_use(self, queue: str) -> bool:
         """Whether a queue has had jobs or consumers in the last minutes."""
-        answers = self._client.everywhere([("QSTAT", self._prefix + queue)])
+        answers = self._client.everywhere([("QSTAT", self._prefix + queue, "LOCAL")])
         return any(answer and isinstance(answer[0], (list, dict)) for answer in answers)

@@ -3,18 +3,20 @@
 import logging
 import math
 import os
-import signal
 import threading
 import time
 import traceback
+from concurrent.futures import CancelledError
 from dataclasses import dataclass, field
-from typing import Any, Callable, Dict, List, Optional, Sequence, Set, Union
+from typing import Any, Callable, Dict, List, Optional, Sequence, Union
 
 from .client import Client, Text, fields
 from .errors import DisqoError
-from .failures import bury, fail, postpone
-from .leases import Leases
+from .failures import bury, fail, give_back, postpone, show
+from .handlers import Cancellation, Runner
+from .leases import Leases, repeats
 from .pauses import pauses
+from .process import stop_on_signals
 from .reasons import describe, reason_of, shorten
 from .results import result_option
 
@@ -23,6 +25,10 @@ log = logging.getLogger("disqo")
 _FETCH_TIME = 2.0  # seconds; the longest wait of a GETJOB, and so of a worker that stops
 _PAUSE_STEP = 0.1
 _LAST_TIME = 5.0  # for handlers to end after stop_time
+_STEADY_TIME = 0.5  # a GETJOB that fails after this long does not make the next pause longer
+_REPORT_TIME = 1.0  # a report that takes longer no longer occupies a handler
+_ISOLATION_TIME = 600.0  # how long a suspect waits for the other jobs, and they for it. Some jobs never end.
+_SLOW_REPORTS_MAX = 256  # each has a thread
 
 
 @dataclass(eq=False)
@@ -36,17 +42,22 @@ class Job:
     """Earlier deliveries that failed or ran out. The loss of a node is no such failure."""
     token: int
     """Grows with each delivery, so that a database can refuse what a late worker writes."""
-    cancelled: threading.Event = field(default_factory=threading.Event)
-    """Is set when another worker may have the job, or the time to stop is over."""
+    cancelled: threading.Event = field(default_factory=Cancellation)
+    """Is set when another worker may have the job, or the time to stop is over.
+
+    A handler that has seen it set counts as interrupted, even if it returns: its job goes back to the queue.
+    """
     kicks: int = 0
     """How often the job has come back from being dead. A broker of version 0.3 does not say."""
+    _expired_leases: int = field(default=0, init=False, repr=False)
+    _crashes: int = field(default=0, init=False, repr=False)
     _next_body: Optional[Text] = field(default=None, init=False, repr=False)
     _result: object = field(default=None, init=False, repr=False)
     _client: Optional[Client] = field(default=None, init=False, repr=False)
 
     def group(self) -> Optional[str]:
         """Return the key of the job's group, or None. It asks the broker, so call it while the handler runs."""
-        shown = self._client.show(self.id) if self._client else None
+        shown = self._client.show(self.id, local=True) if self._client else None
         return shown["group"].decode(errors="surrogateescape") if shown and "group" in shown else None
 
     def set_result(self, result: object) -> None:
@@ -101,9 +112,32 @@ def jobs_of(reply: Any) -> List[Job]:
     jobs = []
     for queue, id, body, *rest in reply or []:
         counters = fields(rest)
-        jobs.append(Job(id.decode(), queue.decode(errors="surrogateescape"), body, counters["tries"], counters["token"],
-                        kicks=counters.get("kicks", 0)))
+        job = Job(id.decode(), queue.decode(errors="surrogateescape"), body, counters["tries"], counters["token"],
+                  kicks=counters.get("kicks", 0))
+        job._expired_leases = max(0, job.tries - counters["nacks"])
+        job._crashes = counters.get("crashes", 0)
+        jobs.append(job)
     return jobs
+
+
+def is_suspect(client: Client, job: Job) -> bool:
+    """Whether a job must run alone: it has lost its worker twice, or once and the next time may be its last."""
+    losses = job._expired_leases + job._crashes
+    if losses != 1 or job._crashes:
+        return losses > 0
+    shown = show(client, job.delivery)
+    return shown is None or 0 < int(shown["max-tries"]) <= job.tries + 1
+
+
+@dataclass
+class _Progress:
+    """How far a worker has got with a job."""
+
+    cancellation: Cancellation
+    handling: bool = True
+    alone_until: float = 0.0  # time.monotonic() until which no other job starts beside it
+    succeeded: bool = False
+    busy_until: float = math.inf  # time.monotonic() when it stops occupying a handler
 
 
 def _place(error: BaseException) -> str:
@@ -117,6 +151,7 @@ class Worker:
 
     The job is done when handle returns. If it raises an error, the job comes again, as its
     backoff and maxtries say. Without a backoff, it waits 0, 1, 2, 4 ... up to 300 seconds.
+    If handle returns a coroutine or a future, the job ends when that does.
 
     queues: their names, in order of preference. A backlog in the first one holds up the others.
     handlers: how many jobs run at once.
@@ -147,9 +182,9 @@ class Worker:
         self._held = held
         self._round_robin = round_robin
         self._stopping: Optional[float] = None  # since when
-        self._free = threading.Semaphore(handlers)
-        self._running: Set[Job] = set()
-        self._late: Set[Job] = set()  # jobs that did not end in time when the worker stopped
+        self._pid = os.getpid()  # of the process that runs the worker
+        self._runner = Runner()
+        self._running: Dict[Job, _Progress] = {}
         self._changed = threading.Condition()  # guards _running
         self._leases = Leases(client)
 
@@ -165,36 +200,62 @@ class Worker:
         have five more seconds to end. An error is raised only if the worker cannot work at all,
         for example because of a wrong password.
         """
-        old: Dict[signal.Signals, Any] = {}
-        if threading.current_thread() is threading.main_thread():
-            for number in (signal.SIGTERM, signal.SIGINT):
-                old[number] = signal.signal(number, lambda *_: self.stop())
-        try:
-            self._fetch_all()
-        finally:
-            self._finish()
-            for number, handler in old.items():
-                signal.signal(number, handler)
+        self._pid = os.getpid()
+        with stop_on_signals(self.stop):
+            try:
+                self._fetch_all()
+            finally:
+                if self._pid == os.getpid():  # under gevent, a fork copies this thread
+                    self._finish()
 
     def _fetch_all(self) -> None:
         waits = pauses()
-        while not self._stopping:
-            if not self._free.acquire(timeout=_FETCH_TIME) or self._stopping:
-                continue
-            n = 1  # never more than there are free handlers: the leases of waiting jobs run
-            while n < self._handlers and self._free.acquire(blocking=False):
-                n += 1
-            jobs: List[Job] = []
+        while self._wait_until(self._may_fetch):
+            with self._changed:
+                earlier = dict(self._running)
+                free = max(1, self._free_handlers())
+            start = time.monotonic()
             try:
-                jobs = self._fetch(n)
-                waits = pauses()
-            except DisqoError:
-                self._pause(next(waits))  # the client has logged it
-            finally:
-                for _ in range(n - len(jobs)):
-                    self._free.release()
+                jobs = self._fetch(free)  # no more: a job that waits here would lose a try with the worker
+            except DisqoError:  # the client has logged it
+                if time.monotonic() - start > _STEADY_TIME:
+                    waits = pauses()
+                self._pause(next(waits))
+                continue
+            waits = pauses()
+            # After an outage, a job can come again just before its ACKJOB gets through.
+            finished = {job.id for job, progress in earlier.items() if progress.succeeded}
             for job in jobs:
-                self._start(job)
+                if job.id in finished:
+                    self._client.release(job.delivery)
+            self._start_all([job for job in jobs if job.id not in finished])
+
+    def _free_handlers(self) -> int:
+        """Return how many jobs can start now. The caller holds _changed."""
+        now = time.monotonic()
+        slow_reports = sum(progress.busy_until < now for progress in self._running.values())
+        return self._handlers - len(self._running) + min(slow_reports, _SLOW_REPORTS_MAX)
+
+    def _isolates(self) -> bool:
+        """Whether suspects run alone now. They do not while a handler waits for a job, which may need this worker."""
+        return self._handlers > 1 and not self._runner.awaited_jobs
+
+    def _may_fetch(self) -> bool:
+        now = time.monotonic()
+        isolating = self._isolates() and any(now < min(p.alone_until, p.busy_until) for p in self._running.values())
+        return not isolating and self._free_handlers() > 0
+
+    def _may_start_suspect(self, deadline: float) -> bool:
+        return not self._isolates() or self._free_handlers() == self._handlers or time.monotonic() > deadline
+
+    def _wait_until(self, condition: Callable[[], bool]) -> bool:
+        """Wait for a condition, which is checked under _changed. Return False if the worker stops."""
+        with self._changed:
+            while not self._stopping and self._pid == os.getpid():
+                if condition():
+                    return True
+                self._changed.wait(_PAUSE_STEP)
+        return False
 
     def _pause(self, seconds: float) -> None:
         """Wait, but not when the worker stops."""
@@ -203,50 +264,76 @@ class Worker:
             time.sleep(min(_PAUSE_STEP, seconds))
 
     def _fetch(self, n: int) -> List[Job]:
-        jobs = jobs_of(self._client.getjob(self._queues, n, _FETCH_TIME, self._held, tries=True, kicks=True))
+        jobs = jobs_of(self._client.getjob(
+            self._queues, n, _FETCH_TIME, self._held, tries=True, kicks=True, crashes=self._held))
         if jobs and self._round_robin:
             after = self._queues.index(jobs[-1].queue) + 1
             self._queues = self._queues[after:] + self._queues[:after]
         return jobs
 
-    def _start(self, job: Job) -> None:
-        if self._stopping:  # it came when the worker was about to stop
-            self._leases.give_back([job.delivery])
-            return
+    def _start_all(self, jobs: List[Job]) -> None:
+        """Start jobs. If one of them may kill the worker, run it alone, and give the others back."""
+        for job in jobs:
+            self._leases.keep(job.delivery, job.cancelled.set)
+        suspect = next((job for job in jobs if self._isolates() and is_suspect(self._client, job)), None)
+        for job in jobs:
+            if job is not suspect:
+                self._start(job, wanted=suspect is None and not self._stopping)
+        if suspect:
+            deadline = time.monotonic() + _ISOLATION_TIME
+            wanted = self._wait_until(lambda: self._may_start_suspect(deadline))
+            self._start(suspect, wanted, alone_until=time.monotonic() + _ISOLATION_TIME)
+
+    def _start(self, job: Job, wanted: bool, alone_until: float = 0.0) -> None:
+        """Start a thread that does a job, or that gives it back. An at-most-once job cannot go back."""
+        assert isinstance(job.cancelled, Cancellation)
+        wanted = wanted and not job.cancelled.is_set()
+        progress = _Progress(job.cancelled, handling=wanted or not repeats(job.id), alone_until=alone_until)
         job._client = self._client
         with self._changed:
-            self._running.add(job)
-        self._leases.keep(job.delivery, job.cancelled.set)
-        threading.Thread(target=self._do, args=(job,), name=f"disqo-{job.id}", daemon=True).start()
+            self._running[job] = progress
+        threading.Thread(target=self._do, args=(job, progress), name=f"disqo-{job.id}", daemon=True).start()
 
-    def _do(self, job: Job) -> None:
-        """Call the handler, and tell the broker how it ended."""
-        start = time.monotonic()
-        error: Optional[BaseException] = None
+    def _do(self, job: Job, progress: _Progress) -> None:
         try:
-            self._handle(job)
-        except BaseException as e:  # SystemExit, too, must not end the thread without a NACK
-            error = e
-        took = time.monotonic() - start
-        with self._changed:
-            given_back = job not in self._running  # it took too long when the worker stopped
-        if not given_back:
-            self._tell(job, error)
-        try:
-            if self._done is not None:
-                self._done(job, took, error)
+            if progress.handling:
+                self._handle_and_report(job, progress)
+            else:
+                progress.busy_until = time.monotonic() + _REPORT_TIME
+                give_back(self._leases, job.delivery)
         finally:
-            self._free.release()
             with self._changed:
-                self._running.discard(job)
+                self._running.pop(job, None)
                 self._changed.notify_all()
 
-    def _tell(self, job: Job, error: Optional[BaseException]) -> None:
-        """Tell the broker how a job ended."""
+    def _handle_and_report(self, job: Job, progress: _Progress) -> None:
+        start = time.monotonic()
+        error = self._runner.call(self._handle, job)
+        end = time.monotonic()
         if error is None:
+            interrupted = progress.cancellation.seen
+        else:
+            interrupted = progress.cancellation.is_set() and not isinstance(error, Postpone)
+        with self._changed:
+            given_back = job not in self._running  # it took too long when the worker stopped
+            progress.handling, progress.busy_until = False, end + _REPORT_TIME
+            progress.succeeded = error is None and not interrupted
+        if progress.succeeded or not given_back:
+            self._report(job, error, interrupted)
+        if self._done is not None:
+            progress.busy_until = math.inf
+            if interrupted and error is None:
+                error = CancelledError("the handler has returned because its job was cancelled")
+            failure = self._runner.call(self._done, job, end - start, error)
+            if failure is not None:
+                raise failure
+
+    def _report(self, job: Job, error: Optional[BaseException], interrupted: bool) -> None:
+        """Tell the broker how a job ended."""
+        if interrupted:
+            give_back(self._leases, job.delivery, job._next_body)
+        elif error is None:
             self._leases.finish(job.delivery, "ACKJOB", *result_option(job.delivery, job._result))
-        elif job in self._late:
-            self._leases.give_back([job.delivery])
         elif isinstance(error, Postpone):
             seconds = max(0, math.ceil(error.seconds))
             postpone(self._client, self._leases, job.delivery, job.tries, seconds, error.group,
@@ -267,12 +354,17 @@ class Worker:
         end = (self._stopping or time.monotonic()) + self._stop_time
         with self._changed:
             self._changed.wait_for(lambda: not self._running, max(0, end - time.monotonic()))
-            self._late = set(self._running)
-        for job in self._late:
-            job.cancelled.set()
-        with self._changed:
+            for job, progress in self._running.items():
+                if progress.handling:
+                    job.cancelled.set()
+            self._runner.cancel()
+            self._leases.stop_repeating()
             self._changed.wait_for(lambda: not self._running, _LAST_TIME)
-            late = list(self._running)
-            self._running.clear()
+            late = [job for job, progress in self._running.items() if progress.handling]
+            for job in late:
+                del self._running[job]
         self._leases.give_back([job.delivery for job in late])
+        with self._changed:
+            self._changed.wait_for(lambda: not self._running, _REPORT_TIME)
         self._leases.close()
+        self._runner.close()

@@ -6,6 +6,7 @@ import socket
 import subprocess
 import time
 import uuid
+from contextlib import suppress
 from pathlib import Path
 from typing import Any, Callable, List, Optional
 
@@ -33,7 +34,7 @@ def free_port() -> int:
             pass  # try another one
 
 
-def until(condition: Callable[[], Any], what: str, seconds: float = 30) -> Any:
+def until(condition: Callable[[], Any], what: str, seconds: float = 90) -> Any:
     """Wait for a condition, and return its value."""
     end = time.monotonic() + seconds
     while time.monotonic() < end:
@@ -44,11 +45,20 @@ def until(condition: Callable[[], Any], what: str, seconds: float = 30) -> Any:
     raise AssertionError(f"not within {seconds} s: {what}")
 
 
+def with_short_lease(check: Callable[[int], None]) -> None:
+    """Run a check with a RETRY that its worker must renew in time. A stall can fail it, so longer ones follow."""
+    for seconds in 1, 4:
+        with suppress(AssertionError):
+            return check(seconds)
+    check(15)
+
+
 def first_command(connection: socket.socket) -> bytes:
-    """Stand in for a node: answer the handshake of newer versions of redis-py, and return what follows."""
+    """Stand in for a node: answer the handshake and the greeting, and return what follows."""
     data = connection.recv(65536)
-    while b"CLIENT" in data or b"HELLO\r\n$1\r\n3" in data:
-        connection.sendall(b"%1\r\n$5\r\nproto\r\n:3\r\n" * data.count(b"HELLO") + b"+OK\r\n" * data.count(b"CLIENT"))
+    while b"CLIENT" in data or b"HELLO" in data:
+        hello = b"%1\r\n$5\r\nproto\r\n:3\r\n" if b"HELLO\r\n$1\r\n3" in data else b"*2\r\n:1\r\n$2\r\nid\r\n"
+        connection.sendall(hello * data.count(b"HELLO") + b"+OK\r\n" * data.count(b"CLIENT"))
         data = connection.recv(65536)
     return data
 

@@ -49,12 +49,12 @@ def stock(self: Any, item: str) -> int:
 
 def sell() -> Dict[str, Any]:
     """Run tasks, and return what they return."""
-    queues = app.control.inspect(timeout=2).active_queues()["w@test"]
+    queues = app.control.inspect(["w@test"], timeout=90).active_queues()["w@test"]
     return {
-        "chain": chain(add.s(1, 2), add.s(3), add.s(4))().get(timeout=20),
-        "group": group(add.s(i, i) for i in range(5))().get(timeout=20),
-        "routed": mail.apply_async(["ann"], countdown=1, expires=60, priority=0).get(timeout=20),
-        "retried": stock.delay("book").get(timeout=20),
+        "chain": chain(add.s(1, 2), add.s(3), add.s(4))().get(timeout=90),
+        "group": group(add.s(i, i) for i in range(5))().get(timeout=90),
+        "routed": mail.apply_async(["ann"], countdown=1, expires=600, priority=0).get(timeout=90),
+        "retried": stock.delay("book").get(timeout=90),
         "queues": sorted(q["name"] for q in queues),
-        "ping": app.control.ping(timeout=1),
+        "ping": app.control.ping(["w@test"], timeout=90),
     }

@@ -11,7 +11,7 @@ app = Celery("tasks")
 app.conf.update(
     broker_url=os.environ.get("BROKER", "disqo://127.0.0.1:7711"),
     broker_transport_options={
-        "retry": int(os.environ.get("RETRY", "2")), "held": "HELD" in os.environ},
+        "retry": int(os.environ.get("RETRY", "60")), "held": "HELD" in os.environ},
     result_backend="rpc://",
     worker_cancel_long_running_tasks_on_connection_loss="CANCEL" in os.environ,
     worker_prefetch_multiplier=1,

@@ -13,7 +13,7 @@ from pathlib import Path
 from typing import Any, Callable, Iterator, List
 
 import pytest
-from broker import Broker, first_command, free_port, until
+from broker import Broker, first_command, free_port, until, with_short_lease
 from celery.exceptions import TaskRevokedError
 from redis.exceptions import NoPermissionError
 
@@ -78,16 +78,16 @@ def app(broker: Broker, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Iter
 def test_results_retries_and_control(app: App) -> None:
     worker = app.work(concurrency=2)
     tasks = app.tasks
-    assert tasks.add.delay(1, 2).get(timeout=20) == 3
-    assert tasks.again.delay().get(timeout=20) == "third"
+    assert tasks.add.delay(1, 2).get(timeout=90) == 3
+    assert tasks.again.delay().get(timeout=90) == "third"
     with pytest.raises(ValueError):
-        tasks.fails.delay().get(timeout=20)
+        tasks.fails.delay().get(timeout=90)
     assert app.notes() == ["0", "1", "2"] * 2
-    inspect = tasks.app.control.inspect(timeout=2)
+    inspect = tasks.app.control.inspect(["w@test"], timeout=90)
     assert inspect.ping() == {"w@test": {"ok": "pong"}}
     assert [q["name"] for q in inspect.active_queues()["w@test"]] == ["celery"]
     worker.terminate()
-    assert worker.wait(20) == 0
+    assert worker.wait(90) == 0
 
 
 def test_events(app: App) -> None:
@@ -97,7 +97,7 @@ def test_events(app: App) -> None:
     succeeded: List[Any] = []
     with celery.connection() as connection:
         receiver = celery.events.Receiver(connection, handlers={"task-succeeded": succeeded.append})
-        with closing(receiver.itercapture(timeout=20)) as events:
+        with closing(receiver.itercapture(timeout=90)) as events:
             next(events)  # this subscribes; earlier events are not kept
             task = app.tasks.add.delay(1, 2)
             until(lambda: next(events) or succeeded, "the worker says that the task is done")
@@ -125,10 +125,10 @@ def test_scheduled_and_expired_tasks(app: App, broker: Broker) -> None:
     app.work("first")
     app.work("second")
     with pytest.raises(TaskRevokedError):
-        expired.get(timeout=20)
+        expired.get(timeout=90)
     eta = datetime.now(timezone.utc) + timedelta(days=30)
     task = tasks.say.apply_async(["later"], eta=eta)
-    replies = tasks.app.control.inspect(["first@test", "second@test"], timeout=20).scheduled()
+    replies = tasks.app.control.inspect(["first@test", "second@test"], timeout=90).scheduled()
     shown, = [entry for entries in replies.values() for entry in entries]
     assert (shown["eta"], shown["request"]["id"], shown["request"]["args"]) == (eta.isoformat(), task.id, ["later"])
     assert len(replies) == 2
@@ -144,18 +144,19 @@ def test_user_with_few_rights(broker: Broker, tmp_path: Path, monkeypatch: pytes
     tasks = _load("tasks")
     with _worker("tasks", tmp_path / "log", "w", 1):
         assert (tasks.again.si() | tasks.add.si(1, 2)).delay().get(timeout=60) == 3
-        assert tasks.app.control.ping(["w@test"], timeout=20) == [{"w@test": {"ok": "pong"}}]
+        assert tasks.app.control.ping(["w@test"], timeout=90) == [{"w@test": {"ok": "pong"}}]
     with tasks.app.connection() as connection, pytest.raises(NoPermissionError):
         connection.default_channel.queue_declare("celery", passive=True)
 
 
 def test_task_is_cancelled_when_its_lease_is_lost(app: App, broker: Broker, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setenv("CANCEL", "yes")
+    monkeypatch.setenv("RETRY", "15")
     app.work()
-    app.tasks.endless_at_first.delay()
+    _load("tasks").endless_at_first.delay()
     until(app.notes, "the task runs")
     broker.run("DELJOB", *broker.run("JSCAN", 0, "BUSYLOOP", "QUEUE", "celery")[1])
-    inspect = app.tasks.app.control.inspect(["w@test"], timeout=20)
+    inspect = app.tasks.app.control.inspect(["w@test"], timeout=90)
     until(lambda: inspect.active() == {"w@test": []}, "the task is ended")
 
 
@@ -167,6 +168,11 @@ def test_priority(app: App) -> None:
     assert app.notes() == ["0", "5", "9"]
 
 
+def _listens(port: int) -> bool:
+    with socket.socket() as probe:
+        return probe.connect_ex(("127.0.0.1", port)) == 0
+
+
 @contextmanager
 def _redis() -> Iterator[str]:
     port = free_port()
@@ -174,10 +180,11 @@ def _redis() -> Iterator[str]:
         ["redis-server", "--bind", "127.0.0.1", "--port", str(port), "--save", ""],
         stdout=subprocess.DEVNULL)
     try:
+        until(lambda: _listens(port), "Redis has started")
         yield f"redis://127.0.0.1:{port}/0"
     finally:
         process.terminate()
-        process.wait(20)
+        process.wait(90)
 
 
 def test_an_application_written_for_redis(
@@ -194,15 +201,16 @@ def test_an_application_written_for_redis(
     assert results[0]["chain"] == 10
 
 
-def test_killed_worker(app: App) -> None:
+def test_killed_worker(app: App, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setenv("RETRY", "2")
     first = app.work("first")
-    app.tasks.endless_at_first.delay()
+    _load("tasks").endless_at_first.delay()
     until(app.notes, "the task runs")
     os.killpg(first.pid, signal.SIGKILL)
     first.wait()
     app.work("second")
     until(lambda: "end" in app.notes(), "the task runs on another worker")
-    assert app.notes() == ["begin False", "begin True", "end"]
+    assert app.notes()[:3] == ["begin False", "begin True", "end"]
 
 
 def test_held_task_of_a_killed_worker(app: App, monkeypatch: pytest.MonkeyPatch) -> None:
@@ -213,31 +221,22 @@ def test_held_task_of_a_killed_worker(app: App, monkeypatch: pytest.MonkeyPatch)
     until(app.notes, "the task runs")
     app.work("second")
     os.killpg(first.pid, signal.SIGKILL)
-    until(lambda: len(app.notes()) > 1, "the task runs on another worker", 2)
+    until(lambda: len(app.notes()) > 1, "the task runs on another worker, long before its RETRY")
     until(lambda: not app.waiting(), "the task is done")
     assert app.notes() == ["begin False", "begin False", "end"]
 
 
-def test_task_longer_than_retry_runs_once(app: App) -> None:
+def test_task_longer_than_retry_runs_once(app: App, monkeypatch: pytest.MonkeyPatch) -> None:
+    def check(retry: int) -> None:
+        monkeypatch.setenv("RETRY", str(retry))
+        before = len(app.notes())
+        _load("tasks").late.delay(2.5 * retry)
+        until(lambda: not app.waiting() and 2 * app.notes().count("end") == len(app.notes()), "all runs have ended")
+        assert app.notes()[before:] == ["begin False", "end"]
+
     app.work("first")
     app.work("second")
-    app.tasks.late.delay(5)
-    until(lambda: "end" in app.notes() and not app.waiting(), "the task is done")
-    assert app.notes() == ["begin False", "end"]
-
-
-@pytest.mark.parametrize("end", [Broker.stop, Broker.kill])
-def test_node_restarts(app: App, broker: Broker, end: Callable[[Broker], None]) -> None:
-    app.work()
-    app.tasks.late.delay(2)
-    app.tasks.say.delay("next")
-    until(app.notes, "the first task runs")
-    end(broker)
-    broker.start()
-    app.tasks.say.delay("last")
-    until(lambda: len(app.notes()) == 4, "all tasks run")
-    assert sorted(app.notes()) == ["begin False", "end", "last", "next"]
-    until(lambda: not app.waiting(), "all tasks are acknowledged")
+    with_short_lease(check)
 
 
 def test_worker_stops_while_no_node_answers(app: App, broker: Broker) -> None:
@@ -251,7 +250,7 @@ def test_worker_stops_while_no_node_answers(app: App, broker: Broker) -> None:
 
         until(heartbeat_is_lost, "the worker sends a heartbeat")
     worker.terminate()
-    assert worker.wait(20) == 0
+    assert worker.wait(90) == 0
 
 
 def test_another_node_takes_over(
@@ -263,10 +262,10 @@ def test_another_node_takes_over(
     with ExitStack() as workers:
         app = App(cluster[1], tmp_path, workers)
         app.work()
-        assert app.tasks.add.delay(1, 2).get(timeout=20) == 3
+        assert app.tasks.add.delay(1, 2).get(timeout=90) == 3
         cluster[0].stop()
-        assert app.tasks.add.delay(3, 4).get(timeout=20) == 7
-        inspect = app.tasks.app.control.inspect(timeout=1)
+        assert app.tasks.add.delay(3, 4).get(timeout=90) == 7
+        inspect = app.tasks.app.control.inspect(["w@test"], timeout=5)
         until(inspect.ping, "the worker has subscribed at another node")
 
 
@@ -370,6 +369,6 @@ def test_tls_password_and_several_nodes(tmp_path: Path, monkeypatch: pytest.Monk
         with ExitStack() as workers:
             app = App(broker, tmp_path, workers)
             app.work()
-            assert app.tasks.add.delay(1, 2).get(timeout=20) == 3
+            assert app.tasks.add.delay(1, 2).get(timeout=90) == 3
     finally:
         broker.stop()

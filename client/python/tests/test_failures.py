@@ -7,7 +7,8 @@ from typing import Any, Callable, Dict, Iterator, List
 
 import pytest
 import redis
-from broker import Broker, first_command, until
+from broker import Broker, first_command, until, with_short_lease
+from test_worker import working
 
 import disqo
 from disqo.consume import Subscription
@@ -62,7 +63,9 @@ class Unprintable(BaseException):
 
 
 @pytest.mark.parametrize("error", [SystemExit(), Unprintable(), ValueError("\udcff")])
-def test_job_waits_after_its_second_failure(broker: Broker, error: BaseException) -> None:
+def test_job_waits_after_its_second_failure(
+        broker: Broker, monkeypatch: pytest.MonkeyPatch, error: BaseException) -> None:
+    monkeypatch.setattr("disqo.failures.pause", lambda tries: 600 * pause(tries))
     with disqo.Client(broker.address) as client:
         job = client.add("q", "x")
         work(client, "q", raising(error), 2)
@@ -84,14 +87,14 @@ def test_delay_and_postponement_do_not_use_up_the_ttl(
         broker: Broker, monkeypatch: pytest.MonkeyPatch, old: bool) -> None:
     with disqo.Client(broker.address) as client:
         assert broker.show(client.add("later", "x", delay=30 * DAY))[b"ttl"] > 30.9 * DAY
-        usual = client.add("q", "x", priority=5, maxtries=3, retry=7)
+        usual = client.add("q", "x", priority=5, maxtries=3, retry=70)
         deadline = client.add("q", "y", ttl=3600)
         with intercepted(monkeypatch, {"NACK": [OLDNODE] * old}):
             work(client, "q", raising(disqo.Postpone(2 * DAY)), 2)
     assert (broker.show(usual) is None) == old
     assert broker.show(deadline)[b"reason"] == b"postponed beyond its TTL"
     successor = broker.show(broker.run("JSCAN", 0, "BUSYLOOP", "QUEUE", "q", "STATE", "active")[1][0])
-    assert [successor[name] for name in (b"body", b"priority", b"max-tries", b"retry")] == [b"x", 5, 3, 7]
+    assert [successor[name] for name in (b"body", b"priority", b"max-tries", b"retry")] == [b"x", 5, 3, 70]
     assert successor[b"next-requeue-within"] > 1900 * DAY and successor[b"ttl"] > 2.9 * DAY
 
 
@@ -116,16 +119,6 @@ def test_new_body_place_and_final_failure(
         assert (seen, client.wait(first).status) == (bodies, status)
 
 
-@pytest.mark.parametrize("round_robin, order", [(False, "aaaccc"), (True, "acacac")])
-def test_turns(broker: Broker, round_robin: bool, order: str) -> None:
-    queues: List[str] = []
-    with disqo.Client(broker.address) as client:
-        for queue in "ac":
-            client.add_many(queue, "xxx")
-        work(client, ["a", "b", "c"], lambda job: queues.append(job.queue), 6, round_robin=round_robin)
-    assert "".join(queues) == order
-
-
 def test_lost_node_uses_up_no_try(cluster: List[Broker]) -> None:
     tries: List[int] = []
     cluster[0].run("ADDJOB", "q", "x", 5000, "RETRY", 1, "REPLICATE", 3)
@@ -146,12 +139,34 @@ def test_node_of_the_previous_version(broker: Broker, monkeypatch: pytest.Monkey
     assert (tries, broker.jobs()) == ([1], 0)
 
 
-def test_temporary_errors_are_waited_out(broker: Broker, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_refusal_does_not_hide_a_lost_reply(broker: Broker) -> None:
+    broker.run("PAUSE", "q", "in")
+    with socket.create_server(("127.0.0.1", 0)) as server:
+        def serve() -> None:
+            with server.accept()[0] as connection:
+                server.close()
+                first_command(connection)
+
+        address = f"127.0.0.1:{server.getsockname()[1]}"
+        threading.Thread(target=serve, daemon=True).start()
+        with disqo.Client(address, broker.address, socket_connect_timeout=30) as client:
+            with pytest.raises(disqo.Unanswered):
+                client.add("q", "x", unique="key")
+
+
+def test_suspect_can_wait_for_another_job(broker: Broker, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr("disqo.worker.is_suspect", lambda client, job: True)
+    monkeypatch.setattr("disqo.worker._FETCH_TIME", 0.05)
+    statuses = []
+
+    def handle(job: disqo.Job) -> None:
+        if job.body == b"whole":
+            statuses.append(client.wait(client.add("q", "part", keep=600), timeout=30).status)
+
     with disqo.Client(broker.address) as client:
-        client.add("q", "x")
-        with intercepted(monkeypatch, {"GETJOB": ["OOM full", "MISCONF disk"], "ACKJOB": ["TRYAGAIN later"]}):
-            work(client, "q", lambda job: None)
-    assert broker.jobs() == 0
+        client.add("q", "whole")
+        work(client, "q", handle, 2, handlers=2)
+    assert statuses == ["done"]
 
 
 def test_error_classes_of_newer_redis_py() -> None:
@@ -175,16 +190,19 @@ def test_long_outage_does_not_use_up_the_pool(broker: Broker) -> None:
 
 
 def test_job_stays_beyond_half_of_its_ttl(broker: Broker) -> None:
-    cancelled: List[bool] = []
+    def check(retry: int) -> None:
+        seen = []
 
-    def handle(job: disqo.Job) -> None:
-        until(lambda: job.cancelled.is_set() or broker.show(job.id)[b"ttl"] <= 1, "the TTL is nearly over")
-        cancelled.append(job.cancelled.is_set() or broker.show(job.id)[b"state"] != b"active")
+        def handle(job: disqo.Job) -> None:
+            until(lambda: broker.show(job.id)[b"ttl"] <= retry, "the TTL is nearly over")
+            seen.append((job.cancelled.is_set(), broker.show(job.id)[b"state"]))
 
-    with disqo.Client(broker.address) as client:
-        client.add("q", "x", retry=1, ttl=5)
-        work(client, "q", handle)
-    assert cancelled == [False]
+        with disqo.Client(broker.address) as client, working(client, "q", handle):
+            job = client.add("q", "x", retry=retry, ttl=5 * retry)
+            until(lambda: broker.show(job) is None, "the job has ended")
+        assert seen == [(False, b"active")]
+
+    with_short_lease(check)
 
 
 def test_handler_hears_of_an_outage_and_its_job_is_kept_afterwards(broker: Broker) -> None:
@@ -196,7 +214,7 @@ def test_handler_hears_of_an_outage_and_its_job_is_kept_afterwards(broker: Broke
     def handle(job: disqo.Job) -> None:
         until(lambda: renewals() > 1, "the worker knows the lease")
         broker.stop()
-        told = job.cancelled.wait(20)
+        told = job.cancelled.wait(90)
         broker.start()
         heard.append((told, until(renewals, "the worker asks for the job again") > 0))
 

@@ -12,6 +12,7 @@ from kombu import Connection, Consumer, Exchange, Producer, Queue
 from kombu.exceptions import OperationalError
 
 import disqo.celery
+from disqo.failures import pause
 from disqo.options import warn_once
 
 Connect = Callable[..., Any]
@@ -53,7 +54,7 @@ def consume(connection: Any, *queues: Any, prefetch: int = 0, ack: bool = True) 
 def drain(connection: Any, messages: List[Any], count: int) -> List[Any]:
     """Wait until there are so many messages, and return their bodies."""
     while len(messages) < count:
-        connection.drain_events(timeout=20)
+        connection.drain_events(timeout=90)
     return [message.payload for message in messages]
 
 
@@ -64,7 +65,7 @@ def only_job(broker: Broker, queue: str) -> Any:
 
 
 def lengths(broker: Broker, *queues: str) -> List[int]:
-    return [broker.run("QLEN", queue) for queue in queues]
+    return [broker.run("QLEN", queue, "LOCAL") for queue in queues]
 
 
 def test_bindings_outlive_their_process_and_a_restart(broker: Broker, connect: Connect) -> None:
@@ -110,7 +111,10 @@ def test_message_without_a_queue(broker: Broker, connect: Connect, caplog: pytes
     assert (broker.jobs(), lengths(broker, "rest")) == (1, [1])
 
 
-def test_binding_of_a_lost_node(cluster: List[Broker], connect: Connect) -> None:
+@pytest.mark.parametrize("scope", ["node", "cluster"])
+def test_binding_of_a_lost_node(cluster: List[Broker], connect: Connect, scope: str) -> None:
+    for node in cluster:
+        node.run("CONFIG", "SET", "command-scope", scope)
     Queue("feeds", TOPIC, "feed.#")(connect(cluster[0])).declare()
     producer = connect(cluster[1])
     send(producer, "feed.a", 1, exchange=TOPIC, declare=[TOPIC])
@@ -122,8 +126,10 @@ def test_binding_of_a_lost_node(cluster: List[Broker], connect: Connect) -> None
         send(producer, "other", 3, exchange=TOPIC)
 
 
-def test_purge_counts_at_all_nodes(cluster: List[Broker], connect: Connect) -> None:
+@pytest.mark.parametrize("scope", ["node", "cluster"])
+def test_purge_counts_at_all_nodes(cluster: List[Broker], connect: Connect, scope: str) -> None:
     for node in cluster:
+        node.run("CONFIG", "SET", "command-scope", scope)
         send(connect(node), "q", 1, 2)
     assert connect(cluster[0]).default_channel.queue_purge("q") == 6
     assert [lengths(node, "q") for node in cluster] == [[0]] * 3
@@ -221,7 +227,7 @@ def test_cancelled_consumer_loses_nothing(broker: Broker, connect: Connect) -> N
     connection = connect(broker)
     send(connection, "q", *range(10))
     with Consumer(connection, [Queue("q")], no_ack=True, prefetch_count=5, on_message=lambda _: None):
-        connection.drain_events(timeout=20)
+        connection.drain_events(timeout=90)
     until(lambda: lengths(broker, "q") == [9], "the others are back")
     assert Queue("q")(connection).get().delivery_info["redelivered"] is False
 
@@ -237,6 +243,13 @@ def test_only_replies_expire(broker: Broker, connect: Connect, options: Any, lea
     assert least < only_job(broker, "q")[b"ttl"] <= most
 
 
+@pytest.fixture
+def long_pauses(monkeypatch: pytest.MonkeyPatch) -> None:
+    """No pause ends before the test has seen it."""
+    monkeypatch.setattr("disqo.held.pause", lambda tries: 600 * pause(tries))
+
+
+@pytest.mark.usefixtures("long_pauses")
 def test_rejected_message_waits_from_the_second_time(broker: Broker, connect: Connect) -> None:
     connection = connect(broker)
     send(connection, "q", 1)
@@ -248,12 +261,13 @@ def test_rejected_message_waits_from_the_second_time(broker: Broker, connect: Co
     assert [message.delivery_info["redelivered"] for message in messages] == [False, True]
 
 
+@pytest.mark.usefixtures("long_pauses")
 def test_message_that_crashes_its_consumer_waits(broker: Broker, connect: Connect) -> None:
     send(connect(broker), "q", 1)
     for waits in 0, 1:
         with pytest.raises(KeyError), connect(broker) as connection:
             Consumer(connection, [Queue("q")], on_message=lambda message: message.headers["id"]).consume()
-            connection.drain_events(timeout=20)
+            connection.drain_events(timeout=90)
         assert only_job(broker, "q")[b"backing-off"] == waits
 
 

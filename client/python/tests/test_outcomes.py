@@ -13,7 +13,7 @@ from test_groups import job_ids
 import disqo
 
 GENEROUS = {setting.split()[0].lower(): setting for setting in (
-    "TTL 3600", "RETRY 100", "MAXTRIES 100", "BACKOFF 1 1", "KEEP 3600", "ONEXPIRE dead", "MAXJOBS 1000",
+    "TTL 3600", "RETRY 600", "MAXTRIES 100", "BACKOFF 1 1", "KEEP 3600", "ONEXPIRE dead", "MAXJOBS 1000",
     "MAXBYTES 100mb", "GROUPMAXJOBS 1000", "RATE 1000 1 BURST 100", "ACTIVE 100", "BREAKER 100 100", "FAIR",
     "GROUPRATE 1000 1", "GROUPACTIVE 100", "ORDERED")}
 QUEUES = {**GENEROUS, "history": "KEEP 3600 MAXTRIES 3", "tight": "MAXJOBS 1 ORDERED", "fragile": "BREAKER 2 3600"}
@@ -181,6 +181,19 @@ def test_run_now(site: Site) -> None:
     site.broker.run("ENQUEUE", first[b"id"])
     site.drain("ttl")
     assert site.tasks.runs(name) == ["wait long 0", "succeed 1"]
+
+
+def test_a_release_at_a_full_broker_uses_no_try(site: Site) -> None:
+    site.broker.run("PAUSE", "history", "out")
+    name, before = site.send("history", "release", kind="late"), nacks(site, "history")
+    site.broker.run("CONFIG", "SET", "maxmemory", 1)
+    try:
+        site.broker.run("PAUSE", "history", "none")
+        until(lambda: len(site.tasks.runs(name)) > 1, "the task comes again")
+    finally:
+        site.broker.run("CONFIG", "SET", "maxmemory", "1gb")
+    site.drain("history")
+    assert nacks(site, "history") == before
 
 
 def test_only_failures_open_the_breaker(site: Site) -> None:

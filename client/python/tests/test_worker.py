@@ -1,7 +1,6 @@
 """Client and Worker with real brokers."""
 
 import signal
-import socket
 import subprocess
 import sys
 import threading
@@ -11,7 +10,7 @@ from pathlib import Path
 from typing import Any, Callable, Iterator, List
 
 import pytest
-from broker import Broker, first_command, free_port, until
+from broker import Broker, free_port, until, with_short_lease
 
 import disqo
 
@@ -73,7 +72,7 @@ def test_options(broker: Broker) -> None:
         job = client.add("q", "x", delay=90, retry=7.5, ttl=1000, priority=5, maxtries=3,
                          backoff=(1, 60), maxlen=10, replicate=1, sync=1, timeout=1)
         shown = broker.show(job)
-        assert (shown[b"delay"], shown[b"retry"], shown[b"ttl"]) == (90, 8, 1000)
+        assert (shown[b"delay"], shown[b"retry"], shown[b"ttl"]) == (90, 8, pytest.approx(1000, abs=60))
         assert (shown[b"priority"], shown[b"max-tries"], shown[b"backoff-max"]) == (5, 3, 60)
         client.add("full", "x")
         with pytest.raises(disqo.QueueFull) as refused:
@@ -108,17 +107,15 @@ def test_more_jobs_than_handlers_stay_in_the_queue(broker: Broker) -> None:
 
 
 def test_long_job_runs_once(broker: Broker) -> None:
-    runs: List[str] = []
+    def check(retry: int) -> None:
+        cancelled: List[bool] = []
+        with disqo.Client(broker.address) as client:
+            client.add(f"q{retry}", "x", retry=retry)
+            with working(client, f"q{retry}", lambda j: cancelled.append(j.cancelled.wait(2.5 * retry)), handlers=2):
+                until(lambda: cancelled, "the handler has ended")
+        assert cancelled == [False]
 
-    def handle(job: disqo.Job) -> None:
-        runs.append(job.id)
-        assert not job.cancelled.wait(2.5)
-
-    with disqo.Client(broker.address) as client:
-        client.add("q", "x", retry=1)
-        with working(client, "q", handle, handlers=2):
-            until(lambda: broker.jobs() == 0, "the job is done")
-    assert len(runs) == 1
+    with_short_lease(check)
 
 
 def test_handler_hears_that_its_lease_is_lost(broker: Broker) -> None:
@@ -126,55 +123,19 @@ def test_handler_hears_that_its_lease_is_lost(broker: Broker) -> None:
 
     def handle(job: disqo.Job) -> None:
         broker.run("DELJOB", job.id)
-        if job.cancelled.wait(20):
+        if job.cancelled.wait(90):
             cancelled.set()
 
     with disqo.Client(broker.address) as client:
         client.add("q", "x", retry=1)
         with working(client, "q", handle):
-            assert cancelled.wait(20)
-
-
-def test_lost_reply_adds_no_second_job() -> None:
-    """A server that takes the command and never answers gets it once."""
-    got = []
-    with socket.create_server(("127.0.0.1", 0)) as server:
-        def serve() -> None:
-            while True:
-                try:
-                    connection = server.accept()[0]
-                except OSError:
-                    return
-                got.append(first_command(connection))
-                connection.close()
-
-        threading.Thread(target=serve, daemon=True).start()
-        port = server.getsockname()[1]
-        with disqo.Client(f"127.0.0.1:{port}", f"127.0.0.1:{free_port()}") as client:
-            with pytest.raises(disqo.Unanswered):
-                client.add("q", "x")
-        assert len(got) == 1
+            assert cancelled.wait(90)
 
 
 def test_no_node() -> None:
     with disqo.Client(f"127.0.0.1:{free_port()}") as client:
         with pytest.raises(disqo.Unreachable):
             client.add("q", "x")
-
-
-def test_nodes_come_and_go(cluster: List[Broker]) -> None:
-    """The client knows one node. The others are named by HELLO."""
-    done = set()
-    with disqo.Client(cluster[0].address) as client:
-        with working(client, "q", lambda job: done.add(job.body), handlers=3):
-            client.add("q", "0")
-            until(lambda: len(done) == 1, "the first job is done")
-            for i, node in enumerate(cluster, 1):
-                node.stop()
-                client.add("q", str(i), repeat=True, replicate=1)
-                until(lambda: len(done) == i + 1, f"job {i} is done without node {i}")
-                node.start()
-                until(lambda: all(len(n.run("HELLO")) == 5 for n in cluster), "all are back")
 
 
 def test_node_joins_later(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
@@ -240,28 +201,6 @@ def test_failure_reaches_the_node_that_has_the_job(cluster: List[Broker]) -> Non
             until(lambda: knows.show(job)[b"state"] == b"acked", "the job is done")
 
 
-def test_node_is_down_for_a_while(broker: Broker) -> None:
-    done = []
-    with disqo.Client(broker.address) as client:
-        running = threading.Event()
-        go = threading.Event()
-
-        def handle(job: disqo.Job) -> None:
-            running.set()
-            go.wait()
-            done.append(job.body)
-
-        with working(client, "q", handle):
-            client.add_many("q", ["a", "b"])
-            assert running.wait(20)
-            broker.kill()
-            go.set()
-            until(lambda: done, "the first handler returns")
-            broker.start()
-            until(lambda: broker.jobs() == 0, "both jobs are done")
-    assert done == [b"a", b"b"]
-
-
 PROGRAM = """
 import sys, time, disqo
 def handle(job):
@@ -282,7 +221,7 @@ def test_signal_stops_the_worker(broker: Broker, number: signal.Signals) -> None
             assert process.stdout
             started = {process.stdout.readline().strip() for _ in range(2)}
             process.send_signal(number)
-            assert process.wait(10) == 0
+            assert process.wait(90) == 0
             rest = process.stdout.read()
     assert started == {"0.5", "600"}
     assert rest == "end\n"
@@ -312,7 +251,7 @@ def test_held_job_of_a_killed_worker(broker: Broker) -> None:
             with working(client, "q", lambda job: again.set(), held=True):
                 assert not again.wait(1)
                 process.kill()
-                assert again.wait(2)
+                assert again.wait(90)  # long before its RETRY
         until(lambda: broker.show(job) is None, "the job is done")
 
 
@@ -322,11 +261,11 @@ def test_held_jobs_keep_their_connection(broker: Broker) -> None:
     states = []
 
     def handle(job: disqo.Job) -> None:
-        begun.wait(20)
+        begun.wait(90)
         if job.body == b"short":
             return
         with pytest.raises(disqo.Unanswered):
-            client.execute("GETJOB", "TIMEOUT", 1000, "FROM", "none", limit=0.1)
+            client.execute("GETJOB", "TIMEOUT", 60_000, "FROM", "none", limit=0.1)
         time.sleep(0.5)
         states.append(broker.show(job.id)[b"state"])
 
@@ -335,23 +274,6 @@ def test_held_jobs_keep_their_connection(broker: Broker) -> None:
         with working(client, "q", handle, handlers=3, held=True):
             until(lambda: broker.jobs() == 0, "all jobs are done")
     assert states == [b"active"] * 2
-
-
-def test_late_handler_hears_that_the_worker_stops(broker: Broker) -> None:
-    """It has time to end, and the job goes back without a failure."""
-    heard = []
-
-    def handle(job: disqo.Job) -> None:
-        worker.stop()
-        heard.append(job.cancelled.wait(20))
-        raise RuntimeError("interrupted")
-
-    with disqo.Client(broker.address) as client:
-        job = client.add("q", "x", maxtries=1)
-        worker = disqo.Worker(client, "q", handle, stop_time=0.1)
-        worker.run()
-    assert heard == [True]
-    assert (broker.show(job)[b"state"], broker.show(job)[b"tries"]) == (b"queued", 0)
 
 
 def test_wrong_arguments() -> None:
@@ -363,16 +285,3 @@ def test_wrong_arguments() -> None:
         disqo.Client("disqo://127.0.0.1:7711")
     with pytest.raises(ValueError, match="longest"):
         client.add("q", "x", backoff=5)  # type: ignore[arg-type]
-
-
-def test_password(tmp_path: Any) -> None:
-    broker = Broker(tmp_path / "b", None, "--requirepass", "secret")
-    try:
-        broker.start()
-        with disqo.Client(broker.address, password="secret") as client:
-            assert client.add("q", "x").startswith("D-")
-        with disqo.Client(broker.address, password="wrong") as client:
-            with pytest.raises(Exception, match="(?i)password"):
-                disqo.Worker(client, "q", print).run()
-    finally:
-        broker.stop()

@@ -56,30 +56,30 @@ class ActiveJobTest < DisqoTest
   end
 
   def test_the_job_of_a_killed_worker_runs_on_another_one
-    killed = start
-    ReportJob.perform_later("run", seconds: 2)
+    use(CLIENT, retry: 1)
+    killed = start("--threads", "1")
+    ReportJob.perform_later("run", seconds: 600)
     assert_equal killed, report[2]
     finish(killed, "KILL")
-    other = start
-    assert_equal other, report[2]
-    wait("the job is done") { BROKER.jobs.zero? }
+    assert_equal start("--stop-time", "0.1"), report[2]
   end
 
   def test_the_held_job_of_a_killed_worker_runs_at_once_on_another_one
-    use(CLIENT, retry: 600)
-    workers = Array.new(2) { start("--held") }
-    ReportJob.perform_later("run", seconds: 3)
+    workers = Array.new(2) { start("--held", "--stop-time", "0.1") }
+    ReportJob.perform_later("run", seconds: 600)
     killed = report[2]
     finish(killed, "KILL")
     assert_equal workers - [killed], [report[2]] # long before its RETRY
-    wait("the job is done") { BROKER.jobs.zero? }
   end
 
   def test_a_job_longer_than_its_retry_runs_once
     start
-    ReportJob.perform_later("run", seconds: 2.5)
-    report
-    wait("the job is done") { BROKER.jobs.zero? } # a second run would report, which is a job
+    with_short_lease do |lease|
+      use(CLIENT, retry: lease)
+      id = ReportJob.perform_later("run", seconds: 2.5 * lease).provider_job_id
+      wait("the job is done") { BROKER.show(id).nil? }
+      assert_equal(1, BROKER.call("QPEEK", "reports", "100").count { |*, body| body.include?(id) })
+    end
   end
 
   def test_sigterm_gives_a_long_job_back
@@ -94,6 +94,7 @@ class ActiveJobTest < DisqoTest
     start
     ReportJob.perform_later("before")
     report
+    wait("the job is done") { BROKER.jobs.zero? }
     BROKER.stop("KILL")
     BROKER.start
     ReportJob.perform_later("after")
@@ -139,7 +140,7 @@ class ActiveJobTest < DisqoTest
   # Adds the jobs of this test through another client, and reads their reports there.
   def use(client, **options)
     @client = client
-    ReportJob.queue_adapter = ActiveJob::QueueAdapters::DisqoAdapter.new(client, retry: 1, **options)
+    ReportJob.queue_adapter = ActiveJob::QueueAdapters::DisqoAdapter.new(client, retry: 600, **options)
     @ends << -> { ReportJob.queue_adapter = ActiveJob::Base.queue_adapter }
   end
 
@@ -153,7 +154,7 @@ class ActiveJobTest < DisqoTest
   # The next report: text, executions, process and id of the job.
   def report
     client = @client || CLIENT
-    job = client.get("reports", timeout: 15) or flunk "no report"
+    job = client.get("reports", timeout: Broker::LIMIT) or flunk "no report"
     client.tell(job, "ACKJOB")
     JSON.parse(job.body)
   end

@@ -106,6 +106,38 @@ class AdapterTest < DisqoTest
     assert_equal ["active", 1, 1], @broker.show(id).values_at("state", "backing-off", "tries")
   end
 
+  def test_each_run_adds_its_jobs_through_a_failover
+    id = BlockJob.perform_later.provider_job_id
+    errors = [:close, :close, "LOADING wait", "ERR the leader has failed before it answered"]
+    use(client(proxy(@broker) { |words| errors.shift if words.first == "ADDJOB" }.url))
+    BlockJob.block = ->(_) { [1, 1, 2].each { |n| BlockJob.set(queue: "next").perform_later(n) } }
+    [3, 6].each do |total|
+      Adapter.perform(@client.get("q"))
+      assert_equal [total, 1], [@client.call("QLEN", "next"), @client.call("ENQUEUE", id)]
+    end
+  end
+
+  def test_a_job_that_polls_adds_its_follow_ups_in_each_run
+    id = BlockJob.perform_later.provider_job_id
+    use(@client, followup: true)
+    lose = ["ENQUEUE", id]
+    postpone = ["NACK", id, "FREE"]
+    [[[1, 1, 2], 3, lose], [[3, 1, 1], 6, postpone], [[1], 7, postpone], [[1], 8, lose]].each do |args, total, ending|
+      BlockJob.block = ->(_) { args.each { |n| BlockJob.set(queue: "next").perform_later(n) } }
+      Adapter.perform(@client.get("q"))
+      assert_equal [total, 1], [@client.call("QLEN", "next"), @client.call(*ending)]
+    end
+  end
+
+  def test_a_job_comes_again_if_its_follow_up_is_refused_for_now
+    @client.call("PAUSE", "next", "in")
+    { false => Disqo::Bury, true => Disqo::Postpone }.each do |followup, ending|
+      use(@client, followup: followup)
+      BlockJob.perform_later
+      assert_kind_of ending, perform(1) { BlockJob.set(queue: "next").perform_later }.first
+    end
+  end
+
   # Each job class may have its own adapter, and a job may ask in another thread. Newer continuations pass the job.
   def test_stopping
     BlockJob.perform_later
@@ -133,7 +165,7 @@ class AdapterTest < DisqoTest
   end
 
   def test_a_job_learns_that_it_is_lost
-    @broker.call("QSET", "*", "RETRY", "6") # the first WORKING may come before DELJOB, so another one must follow soon
+    @broker.call("QSET", "*", "RETRY", "30") # the first WORKING may come before DELJOB, so another one must follow
     BlockJob.perform_later
     errors = perform(1) do |job|
       raise "lost too early" if job.queue_adapter.lost?

@@ -7,7 +7,8 @@ require "tmpdir"
 # Broker is a real broker for a test, on free ports and in a temporary directory.
 class Broker
   PROGRAM = ENV.fetch("DISQO", "disqo")
-  LIMIT = 20 # seconds
+  LIMIT = 90 # seconds
+  PORTS = Queue.new((13_000..14_999).to_a.shuffle)
 
   # Waits until the block returns something true, and returns that.
   def self.wait(what, limit: LIMIT)
@@ -21,9 +22,9 @@ class Broker
   end
 
   # Returns a port that is free, as is the one of the bus, 10,000 above it. Linux takes neither for the local end of a
-  # connection, and the tests of Python and PHP have others.
+  # connection, and the tests of Python and PHP have others. No port comes twice: a stopped broker may need it again.
   def self.free_port
-    rand(13_000..14_999).tap { |port| [port, port + 10_000].each { |n| TCPServer.new("127.0.0.1", n).close } }
+    PORTS.pop(true).tap { |port| [port, port + 10_000].each { |n| TCPServer.new("127.0.0.1", n).close } }
   rescue Errno::EADDRINUSE
     retry
   end
@@ -61,7 +62,7 @@ class Broker
 
   # Runs a command on a connection of its own. Returns nil if the broker does not answer.
   def call(*words)
-    redis = Redis.new(url: "redis://127.0.0.1:#{port}", reconnect_attempts: 0)
+    redis = Redis.new(url: "redis://127.0.0.1:#{port}", reconnect_attempts: 0, timeout: LIMIT)
     redis.call(*words)
   rescue Redis::BaseConnectionError
     nil

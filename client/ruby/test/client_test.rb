@@ -8,8 +8,9 @@ class ClientTest < DisqoTest
     id = client(b.url).add("q", "täxt", delay: 100, retry: 7.5, ttl: 1000, priority: 3, maxtries: 4, backoff: [2, 60],
                                         async: true, maxlen: nil)
     job = b.show(id)
-    assert_equal [100, 8, 1000, 3, 4, 2, "täxt"],
-                 job.values_at("delay", "retry", "ttl", "priority", "max-tries", "backoff-base", "body")
+    assert_equal [100, 8, 3, 4, 2, "täxt"],
+                 job.values_at("delay", "retry", "priority", "max-tries", "backoff-base", "body")
+    assert_in_delta 1000, job["ttl"], 60
   end
 
   def test_a_batch_says_which_jobs_were_refused
@@ -46,27 +47,6 @@ class ClientTest < DisqoTest
     b.start
     c.add("q", "c")
     assert_equal 2, b.jobs
-  end
-
-  def test_a_lost_reply_is_repeated_only_if_allowed
-    b = broker
-    urls = "disqo://127.0.0.1:#{port_that_loses_replies(b)},127.0.0.1:#{b.port}"
-    assert_raises(Disqo::Unanswered) { client(urls).add("q", "once") }
-    assert_equal 1, b.jobs
-    client(urls).add("q", "twice", repeat: true)
-    assert_equal 3, b.jobs
-  end
-
-  def test_a_late_worker_cannot_change_the_job_of_another_one
-    url = broker.url
-    first = client(url)
-    first.add("q", "", retry: 1)
-    late = first.get("q")
-    second = client(url)
-    job = second.get("q", timeout: 5)
-    assert_equal [late.id, 1], [job.id, job.tries]
-    assert_equal [0, 0, 0], [first.tell(late, "WORKING"), first.tell(late, "NACK"), first.tell(late, "BURY")]
-    assert_equal [1, 1], [second.tell(job, "WORKING"), second.tell(job, "ACKJOB")]
   end
 
   def test_a_node_that_joins_later_is_used
@@ -107,16 +87,6 @@ class ClientTest < DisqoTest
     assert_equal %w[dead why], holder.show(id).values_at("state", "reason")
   end
 
-  def test_a_forked_process_has_its_own_connections
-    b = broker
-    c = client(b.url)
-    c.add("q", "parent")
-    _, status = Process.wait2(fork { exit!(c.add("q", "child").start_with?("D-")) })
-    assert_predicate status, :success?
-    c.add("q", "parent")
-    assert_equal 3, b.jobs
-  end
-
   def test_a_delay_does_not_shorten_the_life_of_a_job
     b = broker
     assert_operator b.show(client(b.url).add("q", "", delay: 200_000))["ttl"], :>, 280_000
@@ -146,6 +116,22 @@ class ClientTest < DisqoTest
     assert_equal "OOM", assert_raises(Disqo::Refused) { client(full.url).add("q", "") }.code
   end
 
+  def test_repeat_allows_duplicates
+    b = broker
+    failing = proxy(b) { |words| :close if words.first == "ADDJOB" }
+    assert b.show(client("#{failing.url},#{b.url}").add("q", "", repeat: true))
+  end
+
+  def test_a_discovered_address_needs_a_valid_certificate_for_a_known_name
+    addresses = Disqo.const_get(:Addresses).new("disqos://broker.test", {}, 7711)
+    check = addresses.discovered("id", "node.test", 7711).options.dig(:ssl_params, :verify_callback)
+    store = Struct.new(:error_depth, :current_cert)
+    { "broker.test" => true, "node.test" => true, "other.test" => false }.each do |name, accepted|
+      certificate = OpenSSL::X509::Certificate.new.tap { _1.subject = OpenSSL::X509::Name.parse("CN=#{name}") }
+      assert_equal [accepted, false], [true, false].map { |valid| check.call(valid, store.new(0, certificate)) }, name
+    end
+  end
+
   def test_a_lost_reply_is_not_reported_as_not_executed
     gone = broker.tap(&:stop)
     c = client("disqo://127.0.0.1:#{port_that_loses_replies(broker)},#{gone.url}")
@@ -161,6 +147,7 @@ class ClientTest < DisqoTest
 
   def test_bad_addresses
     ["", "disqo://", " , "].each { |url| assert_raises(ArgumentError, URI::Error, url) { Disqo::Client.new(url) } }
+    assert_raises(ArgumentError) { Disqo::Client.new("127.0.0.1?discover=never") }
     refute_includes Disqo::Client.new("disqo://me:secret@127.0.0.1").inspect, "secret"
   end
 

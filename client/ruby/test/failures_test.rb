@@ -55,12 +55,12 @@ class FailuresTest < DisqoTest
   end
 
   def test_a_job_whose_ttl_cannot_be_extended_is_replaced
-    old = @client.add("q", "body", retry: 7, priority: 3, maxtries: 4, backoff: [2, 60])
+    old = @client.add("q", "body", retry: 70, priority: 3, maxtries: 4, backoff: [2, 60])
     @client.tell(@client.get("q"), "NACK", "DELAY", 0)
     run_jobs(1, through: beside_old_node) { raise Disqo::Postpone, 200_000 }
     assert_nil @broker.show(old)
     job = @broker.show(@broker.call("JSCAN", "BUSYLOOP").last.first)
-    assert_equal ["body", 200_000, 7, 3, 3, 2, 60],
+    assert_equal ["body", 200_000, 70, 3, 3, 2, 60],
                  job.values_at("body", "delay", "retry", "priority", "max-tries", "backoff-base", "backoff-max")
     assert_operator job["ttl"], :>, 280_000
   end

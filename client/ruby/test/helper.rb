@@ -67,5 +67,15 @@ class DisqoTest < Minitest::Test
   # A client for which no NACK can extend a TTL, as beside a node of version 0.3.
   def beside_old_node = client(proxy(@broker) { |words| "OLDNODE upgrade it" if (%w[NACK TTL] - words).empty? }.url)
 
+  # Yields a RETRY that a worker must renew in time. A stall of the machine can fail the block, so longer ones follow.
+  def with_short_lease
+    [1, 4].each do |seconds|
+      return yield seconds
+    rescue Minitest::Assertion
+      next
+    end
+    yield 15
+  end
+
   def wait(...) = Broker.wait(...)
 end

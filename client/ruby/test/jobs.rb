@@ -5,7 +5,7 @@
 require "active_job/queue_adapters/disqo_adapter"
 
 CLIENT = Disqo::Client.new
-ActiveJob::Base.queue_adapter = ActiveJob::QueueAdapters::DisqoAdapter.new(CLIENT, retry: 1)
+ActiveJob::Base.queue_adapter = ActiveJob::QueueAdapters::DisqoAdapter.new(CLIENT, retry: 600)
 ActiveJob::Base.logger = Logger.new(IO::NULL)
 
 class ReportJob < ActiveJob::Base

@@ -10,13 +10,22 @@ class LeaseTest < DisqoTest
   end
 
   def test_a_job_is_kept_in_the_second_half_of_its_ttl
-    id = @client.add("q", "", ttl: 6, retry: 1)
-    seen = nil
-    run_jobs(1) do |job|
-      wait("the TTL is nearly over") { @broker.show(id)["ttl"] <= 2 }
-      seen = [@broker.show(id)["state"], job.lost?]
+    with_short_lease do |lease|
+      id = @client.add("q", "", ttl: 6 * lease, retry: lease)
+      seen = nil
+      run_jobs(1) do |job|
+        wait("the TTL is nearly over") { @broker.show(id)["ttl"] <= 2 * lease }
+        seen = [@broker.show(id)["state"], job.lost?]
+      end
+      @broker.call("DELJOB", id)
+      assert_equal ["active", false], seen
     end
-    assert_equal ["active", false], seen
+  end
+
+  def test_a_lease_is_renewed_after_a_third_of_its_time
+    @client.add("q", "", retry: 600)
+    lease = Disqo::Lease.new(@client, @client.get("q")).tap(&:stop)
+    assert_equal 200, lease.send(:beat)
   end
 
   # The handler is told although no WORKING was ever answered. It may have ended early, so its job is not done.
@@ -48,8 +57,14 @@ class LeaseTest < DisqoTest
   end
 
   def test_a_node_of_the_previous_release
+    with_short_lease { |seconds| check_previous_release(broker, seconds) }
+  end
+
+  private
+
+  def check_previous_release(node, seconds)
     asked = 0
-    old = proxy(@broker) do |words|
+    old = proxy(node) do |words|
       next "TOOLATE half of the TTL is over" if words.first == "WORKING"
       next unless words.include?("WITHTRIES")
 
@@ -57,7 +72,7 @@ class LeaseTest < DisqoTest
       "ERR syntax error: 'WITHTRIES', did you mean 'WITHTOKEN'?"
     end
     c = client(old.url)
-    id = c.add("q", "", retry: 1)
+    id = c.add("q", "", retry: seconds)
     c.tell(c.get("q"), "NACK")
     c.get("q")
     c.call("ENQUEUE", id)

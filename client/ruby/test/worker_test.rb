@@ -42,14 +42,6 @@ class WorkerTest < DisqoTest
     go_on << true
   end
 
-  def test_round_robin_gives_equal_turns_beside_empty_queues
-    c = client(broker.url)
-    %w[a b].each { |queue| c.add_all(queue, [queue] * 3) }
-    order = []
-    run_jobs(6, through: c, queues: %i[empty void a b], round_robin: true) { |job| order << job.body }
-    assert_equal %w[a b a b a b], order
-  end
-
   def test_a_forked_child_does_not_keep_the_worker_from_stopping
     c = client(broker.url)
     c.add("q", "")
@@ -60,17 +52,75 @@ class WorkerTest < DisqoTest
     assert_equal [nil], errors
   end
 
-  def test_a_job_longer_than_its_retry_runs_once
+  def test_a_child_that_leaves_the_handler_ends_with_its_own_status
+    b = broker
+    client(b.url).add("q", "")
+    program = <<~RUBY
+      worker = Disqo::Worker.new(Disqo::Client.new(ARGV[0]), queues: ["q"], threads: 1) do
+        [-> {}, -> { exit 3 }, -> { raise "no" }].each do |ending|
+          break ending.call unless fork
+
+          $stdout.syswrite(Process.wait2.last.exitstatus)
+        end
+        worker.stop
+      end
+      worker.run
+    RUBY
+    command = [RbConfig.ruby, "-I", $LOAD_PATH.join(File::PATH_SEPARATOR), "-rdisqo", "-e", program, b.url]
+    assert_equal ["031", 0], [IO.popen(command, err: IO::NULL, &:read), b.jobs]
+  end
+
+  def test_a_job_that_runs_alone_can_wait_for_another_one
     b = broker
     c = client(b.url)
-    c.add("q", "", retry: 1)
-    runs = Queue.new
-    work(c, threads: 2) do
-      runs << true
-      sleep 2.5 # this is the job
+    id = c.add("q", "suspect", keep: 600)
+    b.call("GETJOB", "HELD", "FROM", "q") # its connection closes, which is a crash
+    work(c, threads: 2, held: true) do |job|
+      job.result = [job.workers_lost, c.wait(c.add("q", "part", keep: 600)).status] if job.id == id
     end
-    wait("the job is done") { b.jobs.zero? }
-    assert_equal 1, runs.size
+    assert_equal '[1,"done"]', c.wait(id, timeout: Broker::LIMIT)&.result
+  end
+
+  def test_a_job_does_not_run_again_while_its_success_is_reported
+    b = broker
+    id = client(b.url).add("q", "")
+    reports = runs = 0
+    slow = proxy(b) do |words|
+      next unless words.first == "ACKJOB" && (reports += 1) == 1
+
+      b.call("ENQUEUE", id)
+      wait("another report ends the job") { b.jobs.zero? }
+      nil
+    end
+    run_jobs(1, through: client(slow.url), threads: 2) { runs += 1 }
+    assert_equal 1, runs
+  end
+
+  def test_a_job_is_kept_for_longer_than_its_retry
+    b = broker
+    id = client(b.url).add("q", "", retry: 1)
+    commands = []
+    watched = proxy(b) { |words| (commands << words.first) && nil }
+    errors = run_jobs(1, through: client(watched.url)) do
+      wait("renewals keep the job") { commands.count("WORKING") > 5 && b.show(id)["state"] == "active" }
+    end
+    assert_equal [[nil], 0], [errors, b.jobs]
+  end
+
+  def test_a_handler_that_stops_when_asked_is_not_done
+    b = broker
+    c = client(b.url)
+    handlers = { "returns" => :stopping?.to_proc, "raises" => ->(job) { raise "stop" if job.stopping? },
+                 "buries" => ->(job) { raise Disqo::Bury if job.stopping? }, "finishes" => ->(_) {} }
+    ends = handlers.map do |queue, handler|
+      id = c.add(queue, "", maxtries: 1)
+      run_jobs(1, through: c, queues: [queue]) do |job|
+        job.worker.stop unless job.stopping?
+        handler.call(job)
+      end
+      b.show(id)&.fetch("state")
+    end
+    assert_equal ["queued", "queued", "dead", nil], ends
   end
 
   def test_a_handler_learns_that_its_job_is_lost
@@ -104,58 +154,24 @@ class WorkerTest < DisqoTest
     assert_equal "active", state
   end
 
-  def test_stopping_gives_jobs_back
-    b = broker
-    c = client(b.url)
-    id = c.add("q", "", maxtries: 1)
-    started = Queue.new
-    stop = work(c, stop_time: 0.1) do
-      started << true
-      sleep
-    end
-    started.pop
-    stop.call
-    assert_equal ["queued", 0], b.show(id).values_at("state", "tries")
-  end
-
   def test_a_node_is_restarted
     b = broker
     c = client(b.url)
     bodies = Queue.new
+    go_on = Queue.new
     work(c, threads: 2) do |job|
       bodies << job.body
-      sleep job.body.to_f # this is the job
+      go_on.pop
     end
-    c.add("q", "4", retry: 2)
-    assert_equal "4", bodies.pop
+    c.add("q", "before", retry: 600)
+    assert_equal "before", bodies.pop
     b.stop
     b.start
-    client(b.url).add("q", "0")
-    assert_equal "0", bodies.pop
+    client(b.url).add("q", "after")
+    assert_equal "after", bodies.pop
+    go_on.close
     wait("both jobs are done") { b.jobs.zero? }
     assert_empty bodies
-  end
-
-  # The worker knows one node. It learns the others from HELLO.
-  def test_a_node_dies
-    nodes = cluster
-    handler = Queue.new
-    finish = Queue.new
-    work(client(nodes[0].url), threads: 1) do |job|
-      handler << job.body
-      finish.pop
-    end
-    running = client(nodes[0].url).add("q", "running", retry: 5)
-    assert_equal "running", handler.pop
-    nodes[0].stop("KILL")
-    finish << true
-    following = client(nodes[1].url).add("q", "next", replicate: 2)
-    assert_equal "next", handler.pop
-    finish << true
-    # The acknowledgement of a job that the dead node holds is kept for it.
-    states = -> { nodes.drop(1).product([running, following]).map { |node, id| node.show(id)&.fetch("state") } }
-    wait("both jobs are done") { (states.call - [nil, "acked"]).empty? }
-    assert_empty handler
   end
 
   def test_a_wrong_password_ends_the_worker

@@ -1,18 +1,16 @@
 package client
 
 import (
-	"bufio"
 	"cmp"
 	"context"
 	"crypto/tls"
 	"errors"
 	"fmt"
 	"io"
-	"net"
-	"path/filepath"
 	"time"
 
 	"github.com/disqo/disqo/server/resp"
+	"github.com/disqo/disqo/server/resp/respconn"
 )
 
 // replyLimits are far above what a broker answers, and low enough that a faulty server cannot fill this machine's
@@ -24,12 +22,12 @@ var replyLimits = resp.ReplyLimits{
 	Depth: 4,        // QSTAT has a list inside its list
 }
 
-// Conn is a connection to a broker. Only one goroutine may use it.
+// Conn is a connection of a command-line tool. It adds login, TLS, cancellation and stricter checks of replies. Only one
+// goroutine may use it.
 type Conn struct {
 	Limits resp.ReplyLimits // of a reply; a command that reads bodies may raise them
 
-	nc      net.Conn
-	r       *bufio.Reader
+	conn    *respconn.Conn
 	secure  bool
 	replied bool // a reply has arrived
 }
@@ -37,11 +35,11 @@ type Conn struct {
 // Dial connects to a broker and, if there is a password, sends AUTH. ctx must have a deadline. If the broker rejects
 // the password, the error is a resp.ErrorReply.
 func Dial(ctx context.Context, o *Options) (*Conn, error) {
-	nc, err := connect(ctx, o)
+	conn, err := connect(ctx, o)
 	if err != nil {
 		return nil, err
 	}
-	c := &Conn{Limits: replyLimits, nc: nc, r: bufio.NewReader(nc), secure: o.TLS}
+	c := &Conn{Limits: replyLimits, conn: conn, secure: o.TLS}
 	if o.Password != "" {
 		auth := []string{"AUTH", o.User, o.Password}
 		if o.User == "" {
@@ -55,13 +53,9 @@ func Dial(ctx context.Context, o *Options) (*Conn, error) {
 	return c, nil
 }
 
-func connect(ctx context.Context, o *Options) (net.Conn, error) {
+func connect(ctx context.Context, o *Options) (*respconn.Conn, error) {
 	if !o.TLS {
-		network := "tcp"
-		if filepath.IsAbs(o.Addr) {
-			network = "unix"
-		}
-		return new(net.Dialer).DialContext(ctx, network, o.Addr)
+		return respconn.Dial(ctx, o.Addr, 0)
 	}
 	config, err := o.tlsConfig()
 	if err != nil {
@@ -71,47 +65,52 @@ func connect(ctx context.Context, o *Options) (net.Conn, error) {
 	if untrusted := (*tls.CertificateVerificationError)(nil); errors.As(err, &untrusted) {
 		return nil, fmt.Errorf("%w (--cacert says which CA to trust, --sni for which name the certificate is)", untrusted)
 	}
-	return nc, err
+	if err != nil {
+		return nil, err
+	}
+	return respconn.New(nc, 0), nil
 }
 
 // Close ends the connection.
-func (c *Conn) Close() { _ = c.nc.Close() }
+func (c *Conn) Close() { _ = c.conn.Close() }
 
-// Ask sends commands as one pipeline and returns their replies. An error reply becomes the error of Ask. ctx must have
-// a deadline. After any error, the connection can no longer be used.
+// Ask sends commands as one pipeline and returns their replies. The first error reply becomes the error of Ask. ctx must have
+// a deadline. After any other error, the connection can no longer be used.
 func (c *Conn) Ask(ctx context.Context, commands ...[]string) ([]any, error) {
 	deadline, _ := ctx.Deadline()
 	var out []byte
 	for _, words := range commands {
 		out = resp.AppendCommand(out, words...)
 	}
-	defer context.AfterFunc(ctx, func() { _ = c.nc.SetDeadline(time.Unix(1, 0)) })()
+	defer context.AfterFunc(ctx, func() { _ = c.conn.SetDeadline(time.Unix(1, 0)) })()
 	if err := c.Send(out, deadline); err != nil {
 		return nil, err
 	}
 	replies := make([]any, len(commands))
+	var refused error
 	for i := range replies {
 		var err error
-		if replies[i], err = c.Reply(); err != nil {
-			return nil, err
+		replies[i], err = c.Reply()
+		refused = cmp.Or(refused, err)
+		if err != nil && !errors.As(err, new(resp.ErrorReply)) {
+			break // an earlier refusal may say why the connection has ended
 		}
+	}
+	if refused != nil {
+		return nil, refused
 	}
 	return replies, nil
 }
 
 // Send sends commands, encoded by resp.AppendCommand. The deadline is for sending them and for reading all replies.
 func (c *Conn) Send(commands []byte, deadline time.Time) error {
-	if err := c.nc.SetDeadline(deadline); err != nil {
-		return err
-	}
-	_, err := c.nc.Write(commands)
-	return err
+	return c.conn.Send(commands, deadline)
 }
 
 // Reply reads the next reply and returns a string, int64, nil or []any. If the broker answered an error, Reply returns
 // it as a resp.ErrorReply. After any other error, the connection can no longer be used.
 func (c *Conn) Reply() (any, error) {
-	v, err := resp.ReadReply(c.r, c.Limits)
+	v, err := c.Value()
 	if err == io.EOF && !c.replied && !c.secure {
 		err = fmt.Errorf("%w; does the port speak TLS?", err)
 	}
@@ -125,19 +124,19 @@ func (c *Conn) Reply() (any, error) {
 	return resp.Plain(v), nil
 }
 
-// Transaction reads the replies to MULTI, n commands and EXEC. It returns the result of each command as resp.ReadReply does, so some
-// may be a resp.ErrorReply. After an error, the connection can no longer be used.
-func (c *Conn) Transaction(n int) ([]any, error) {
-	for range 1 + n {
-		if _, err := c.Reply(); err != nil {
-			return nil, err
-		}
-	}
-	v, err := resp.ReadReply(c.r, c.Limits)
-	if results, _ := v.([]any); err == nil && len(results) == n {
-		return results, nil
-	}
-	return nil, cmp.Or(err, errorIn(v), fmt.Errorf("EXEC has not answered with %d results", n))
+// Result is like Reply, but returns an error reply as a value, also inside an array. After an error, the connection can no longer be used.
+func (c *Conn) Result() (any, error) {
+	v, err := c.Value()
+	return resp.Plain(v), err
+}
+
+// SetDeadline replaces the deadline of the last Send.
+func (c *Conn) SetDeadline(deadline time.Time) error { return c.conn.SetDeadline(deadline) }
+
+// Value reads the next reply within Limits, with the types of resp.ReadReply.
+func (c *Conn) Value() (any, error) {
+	c.conn.Limits = c.Limits
+	return c.conn.Value()
 }
 
 // errorIn returns the first error reply in v, which can be an array.

@@ -1,7 +1,6 @@
 package client
 
 import (
-	"bufio"
 	"context"
 	"io"
 	"net"
@@ -10,6 +9,8 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/disqo/disqo/server/resp/respconn"
 )
 
 // answering returns a connection to a server that sends these bytes after the first command and then closes the
@@ -23,7 +24,7 @@ func answering(t *testing.T, answer string) *Conn {
 		_, _ = io.WriteString(theirs, answer)
 		_ = theirs.Close()
 	}()
-	return &Conn{Limits: replyLimits, nc: ours, r: bufio.NewReader(ours)}
+	return &Conn{Limits: replyLimits, conn: respconn.New(ours, 0)}
 }
 
 func withTimeout(t *testing.T) context.Context {

@@ -66,7 +66,8 @@ func (b *broker) follow(ctx context.Context, out chan<- sampleResult) {
 	wait, backOff := b.interval, backOffFirst
 	for pause(ctx, wait) {
 		s, err := b.sample(ctx)
-		if wait = b.interval; err == nil {
+		wait = b.interval
+		if err == nil {
 			backOff = backOffFirst
 		} else {
 			wait, backOff = backOff, min(2*backOff, backOffMax)

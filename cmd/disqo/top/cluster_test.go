@@ -33,7 +33,14 @@ func drawn(p display, s *sample) string {
 
 func TestQueuesOfTheCluster(t *testing.T) {
 	t.Parallel()
-	nodes := servertest.Cluster(t, 3)
+	for _, scope := range []string{"node", "cluster"} {
+		t.Run(scope, func(t *testing.T) { testQueuesOfTheCluster(t, scope) })
+	}
+}
+
+func testQueuesOfTheCluster(t *testing.T, scope string) {
+	t.Parallel()
+	nodes := servertest.Cluster(t, 3, "--command-scope", scope)
 	own, far := nodes[0].Dial(t), nodes[1].Dial(t)
 	own.Job("own", "x", "REPLICATE", "3")
 	far.Job("far", "x", "REPLICATE", "1")
@@ -55,6 +62,9 @@ func TestQueuesOfTheCluster(t *testing.T) {
 	silent := nodes[2].Dial(t).Self().ID
 	nodes[2].Stop(t)
 	require.Contains(t, shown(sampleOf(t, nodes[0].Addr)), "incomplete: no answer from "+silent[:8]+"\n")
+	one, err = b.sample(t.Context())
+	require.NoError(t, err)
+	require.Contains(t, shown(one), "jobs 1 queued")
 }
 
 func TestWhyAQueueWaits(t *testing.T) {
@@ -79,11 +89,13 @@ func TestClusterOfAnOlderVersion(t *testing.T) {
 		"[INFO]":                       bulk("disqo_version:0.2.0\r\n"),
 		"[CLUSTER NODES]":              bulk(idA + " :1 myself 0 0 connected\n" + idB + " :2 noflags 0 1 connected\n"),
 		"[QSCAN 0 COUNT 1000 CLUSTER]": "-ERR syntax error\r\n",
+		"[QSTAT mail FULL LOCAL]":      "-ERR wrong number of arguments\r\n",
+		"[QSCAN 0 COUNT 1000 LOCAL]":   "-ERR syntax error\r\n",
 		"[QSCAN 0 COUNT 1000]":         "*2\r\n" + bulk("0") + "*1\r\n" + bulk("mail"),
 		"[QSTAT mail FULL]":            "*2\r\n" + bulk("len") + ":7\r\n",
 	}
 	s := sampleOfReplies(t, replies)
-	require.Contains(t, shown(s), "\nmail 7 - - 0 0 0 0s - - - - - - -\n")
+	require.Contains(t, shown(s), "\nmail 7 - - 0 0 0 0s - - - - - - - -\n")
 	require.Contains(t, shownOnTerminal(s), "QUEUE QUEUED ACTIVE DELAYED DEAD IN/S OUT/S OLDEST\nmail 7 ")
 	require.Contains(t, shown(s), "incomplete: this version of the broker lists only its own queues")
 }

@@ -33,6 +33,7 @@ var (
 	delayedColumn    = column{"DELAYED", 8, 0, 8, func(r *row) string { return dashUnless(r.countsFailures, formatCount(r.delayed-r.retrying)) }}
 	allDelayedColumn = column{"DELAYED", 8, 0, 8, func(r *row) string { return formatCount(r.delayed) }}
 	oldestColumn     = column{"OLDEST", 8, 0, 9, func(r *row) string { return dashUnless(r.length > 0, formatAge(r.age)) }}
+	memoryColumn     = column{"MEMORY", 8, byMemory, 7, func(r *row) string { return dashUnless(r.bytes > 0, formatBytes(r.bytes)) }}
 	inColumn         = column{"IN/S", 7, byIn, 10, func(r *row) string { return formatRate(r.inRate) }}
 	outColumn        = column{"OUT/S", 7, byOut, 11, func(r *row) string { return formatRate(r.outRate) }}
 )
@@ -47,7 +48,7 @@ func dashUnless(applies bool, text string) string {
 // scriptColumns are those of a file or a pipe. Scripts rely on their titles and places, so new ones go to the end.
 var scriptColumns = []column{
 	queuedColumn.as("LENGTH"), inColumn, outColumn, leasedColumn.as("ACTIVE"), allDelayedColumn, deadColumn, oldestColumn, pauseColumn, waitsColumn,
-	retryingColumn, delayedColumn.as("SCHEDULED"), doneColumn, failedColumn, failingColumn,
+	retryingColumn, delayedColumn.as("SCHEDULED"), doneColumn, failedColumn, failingColumn, memoryColumn,
 }
 
 // Widths of the column for the name, in characters.
@@ -67,7 +68,8 @@ func (p *display) columnsFor(width int) []column {
 		forName = max(forName, used)
 	}
 	rank := func(c column) int {
-		if c.by == p.by {
+		explainsRefusal := c.by == byMemory && p.now.refuses()
+		if c.by == p.by || explainsRefusal {
 			return 0
 		}
 		return c.rank
@@ -100,6 +102,7 @@ func (p *display) usefulColumns() []column {
 	} else {
 		list = []column{queuedColumn, leased, allDelayedColumn, deadColumn, inColumn, outColumn, oldestColumn}
 	}
+	addIfAny(memoryColumn, func(r row) bool { return r.bytes > 0 })
 	addIfAny(pauseColumn, func(r row) bool { return r.pause != "none" })
 	addIfAny(waitsColumn, func(r row) bool { return r.hasSettings || r.waitsFor != "" })
 	addIfAny(failingColumn, func(r row) bool { return r.failingSince != 0 })

@@ -2,6 +2,7 @@ package top
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 )
@@ -73,13 +74,11 @@ func (p *display) head(width int) []line {
 	if p.away != "" {
 		first = line{{bad, p.away}}
 	}
-	return []line{
-		first,
-		p.memory(width),
+	return slices.Concat([]line{first, p.memory(width)}, p.refusal(), []line{
 		{{plain, p.jobs()}},
 		append(line{{plain, fmt.Sprintf("clients %s, %s blocked   ops/s %s   aof ", formatCount(s.number("connected_clients")),
 			formatCount(s.number("blocked_clients")), formatCount(s.number("instantaneous_ops_per_sec")))}}, p.log()...),
-	}
+	})
 }
 
 // jobs returns the numbers of jobs by state.
@@ -129,28 +128,6 @@ func (s *sample) gaps() (list []line) {
 		add("incomplete: this version of the broker lists only its own queues")
 	}
 	return list
-}
-
-// memory draws a bar with the used part of maxmemory. Its color is that of the memory level.
-func (p *display) memory(width int) line {
-	used, most := p.now.number("used_memory"), p.now.number("maxmemory")
-	if most <= 0 {
-		return line{{plain, "memory  " + formatBytes(used) + ", no limit"}}
-	}
-	style := good
-	switch p.now.number("memory_level") {
-	case 0:
-	case 1:
-		style = warn
-	default:
-		style = bad
-	}
-	cells := min(30, max(0, width-40))
-	full := min(cells, int(float64(cells)*float64(used)/float64(most)+0.5))
-	return line{
-		{plain, "memory  ["}, {style, strings.Repeat("|", full)}, {plain, strings.Repeat(" ", cells-full) + "] "},
-		{plain, fmt.Sprintf("%s of %s, %.0f %%", formatBytes(used), formatBytes(most), 100*float64(used)/float64(most))},
-	}
 }
 
 // log returns the state of the append-only file.

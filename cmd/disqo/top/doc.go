@@ -3,6 +3,7 @@
 //
 // It gets everything with INFO, CLUSTER NODES, QSCAN and QSTAT, like any other client. sample.go asks the broker,
 // cluster.go has what differs for the whole cluster, failures.go finds the queues that fail,
+// memory.go shows how full the node is,
 // rows.go computes rates, columns.go chooses what fits, display.go and tables.go draw lines, screen.go writes them to
 // the terminal. Start with watch.go.
 //

@@ -42,7 +42,8 @@ func (s *sample) statNode(ctx context.Context, c *client.Conn, names []string, o
 	for i, q := range asked {
 		list, exists := replies[i].([]any)
 		total := parseQueue(q.name, list)
-		if q.failingSince = total.failingSince; !isLive[q.name] {
+		q.failingSince = total.failingSince
+		if !isLive[q.name] {
 			q = total
 		}
 		if exists {

@@ -28,7 +28,7 @@ func TestFailingQueue(t *testing.T) {
 				require.Equal(t, ":1\r\n", c.Do("NACK", id, "DELAY", "10000"))
 			}
 			want := regexp.MustCompile(`(?s) 5 queued, 0 leased, 5 retrying, 5 delayed, 0 dead\n.*` +
-				`\nQUEUE QUEUED LEASED RETRYING DELAYED DEAD IN/S OUT/S DONE/S FAILED/S OLDEST FAILING\n` +
+				`\nQUEUE QUEUED LEASED RETRYING DELAYED DEAD IN/S OUT/S DONE/S FAILED/S OLDEST MEMORY FAILING\n` +
 				`webhooks 0 0 5 0 0 [^\n]*\ds\nbacklog 5 [^\n]* -\nreminders 0 0 0 5 0 [^\n]* -\n`)
 			for _, n := range nodes {
 				servertest.Until(t, want.String(), time.Minute, func() bool { return want.MatchString(shownOnTerminal(sampleOf(t, n.Addr))) })

@@ -78,7 +78,7 @@ func TestOnce(t *testing.T) {
 	require.NotContains(t, out, "\x1b")
 	require.Regexp(t, `^disqo 0\.0\.0 at `+s.Addr+`   node [0-9a-f]{8}   up \ds   every 100ms\n`+
 		`memory  \[ +\] \S+ of 1\.0G, 0 %\njobs    3 queued, 0 active, 0 delayed, 0 dead, 0 wait-repl\nclients 2, 0 blocked   ops/s \d+   aof \w+\n\n`+
-		`NODE .*\n[0-9a-f]{8}  \S*:\d+\S* +myself +- +-\n\nQUEUE +LENGTH +IN/S +OUT/S +ACTIVE +DELAYED +DEAD +OLDEST +PAUSE +WAITS .*\nmail +2 +0 +0 +0 +0 +0 +\ds +- +- +0 +0 +0 +0 +-\nevil\\x1b\[2J +1 +0 `, out)
+		`NODE .*\n[0-9a-f]{8}  \S*:\d+\S* +myself +- +-\n\nQUEUE +LENGTH +IN/S +OUT/S +ACTIVE +DELAYED +DEAD +OLDEST +PAUSE +WAITS .*\nmail +2 +0 +0 +0 +0 +0 +\ds +- +- +0 +0 +0 +0 +- +\d\S*\nevil\\x1b\[2J +1 +0 `, out)
 
 	code, out, errOut = call("--once", "--interval", "100ms", "-n", "1", "--password", "s3cret", s.Addr)
 	require.Equal(t, 0, code, errOut)

@@ -61,13 +61,14 @@ const (
 	byOut     order = 'o'
 	byDead    order = 'd'
 	byName    order = 'n'
+	byMemory  order = 'm'
 )
 
 // orders has the names of the orders for the last line.
 var orders = []struct {
 	by   order
 	name string
-}{{byFailing, "failing"}, {byLength, "length"}, {byIn, "in"}, {byOut, "out"}, {byDead, "dead"}, {byName, "name"}}
+}{{byFailing, "failing"}, {byLength, "length"}, {byIn, "in"}, {byOut, "out"}, {byDead, "dead"}, {byName, "name"}, {byMemory, "memory"}}
 
 // sort sorts rows with the largest value first. Rows with equal values are sorted by name.
 func (by order) sort(list []row) {
@@ -88,6 +89,8 @@ func (by order) compare(a, b *row) int {
 		return cmp.Compare(b.outRate, a.outRate)
 	case byDead:
 		return cmp.Compare(b.dead, a.dead)
+	case byMemory:
+		return cmp.Compare(b.bytes, a.bytes)
 	}
 	return 0
 }

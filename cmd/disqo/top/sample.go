@@ -39,6 +39,7 @@ type queue struct {
 	name                       string
 	length, in, out            int64
 	active, delayed, dead, age int64 // age is that of the oldest queued job, in seconds
+	bytes                      int64 // of memory; version 0.4 does not report them
 	pause                      string
 	hasSettings                bool
 	waitsFor                   string // what holds the queued jobs back; "": none
@@ -125,11 +126,12 @@ func (s *sample) scan(ctx context.Context, c *client.Conn) (names []string, err 
 // preferUrgent returns up to queuesMax names: those of the queues that need attention, and then the scanned ones. A scan
 // also misses a queue whose jobs have all been backing off for some minutes.
 func (s *sample) preferUrgent(ctx context.Context, c *client.Conn, scanned []string) (names []string, err error) {
-	qscan := []string{"QSCAN", "URGENT"}
+	var replies []any
 	if s.seesAllJobs() {
-		qscan = append(qscan, "CLUSTER")
+		replies, err = c.Ask(ctx, []string{"QSCAN", "URGENT", "CLUSTER"})
+	} else {
+		replies, err = s.askNode(ctx, c, []string{"QSCAN", "URGENT"})
 	}
-	replies, err := c.Ask(ctx, qscan)
 	if refusal := resp.ErrorReply(""); errors.As(err, &refusal) && strings.HasPrefix(string(refusal), "ERR") { // version 0.3 lacks the option
 		return scanned, nil
 	}
@@ -159,7 +161,7 @@ func (s *sample) page(ctx context.Context, c *client.Conn, qscan []string) ([]an
 			return page, err
 		}
 	}
-	replies, err := c.Ask(ctx, qscan)
+	replies, err := s.askNode(ctx, c, qscan)
 	if err != nil {
 		return nil, err
 	}
@@ -173,7 +175,7 @@ func (s *sample) stat(ctx context.Context, c *client.Conn, names []string) error
 	for i, name := range names {
 		commands[i] = []string{"QSTAT", name, "FULL"}
 	}
-	replies, err := c.Ask(ctx, commands...)
+	replies, err := s.askNode(ctx, c, commands...)
 	if err != nil {
 		return err
 	}
@@ -201,7 +203,7 @@ func parseQueue(name string, list []any) queue {
 	q := queue{
 		name: name, length: number("len"), in: number("jobs-in"), out: number("jobs-out"), hasSettings: hasSettings, waitsFor: waitsFor,
 		active: number("active"), delayed: number("delayed"), dead: number("dead"), age: number("oldest-age"),
-		inPerSec: number("in-rate"), outPerSec: number("out-rate"),
+		inPerSec: number("in-rate"), outPerSec: number("out-rate"), bytes: number("memory-bytes"),
 		countsFailures: countsFailures, retrying: number("retrying"), done: number("done"), failed: number("failed"),
 		donePerSec: number("done-rate"), failedPerSec: number("failed-rate"), failingSince: number("failing-since"),
 	}

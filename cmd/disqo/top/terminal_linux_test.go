@@ -17,7 +17,7 @@ import (
 	"github.com/disqo/disqo/server/tests/servertest"
 )
 
-const patience = 30 * time.Second
+const testTimeout = 30 * time.Second
 
 // terminal is a pseudo terminal on which the command runs.
 type terminal struct {
@@ -114,8 +114,8 @@ func cutLast(s, sep string) (before, after string, found bool) {
 func (s *terminal) waitFor(pattern string) {
 	s.t.Helper()
 	re := regexp.MustCompile(pattern)
-	end := time.Now().Add(patience)
-	servertest.Until(s.t, pattern, patience+time.Second, func() bool {
+	end := time.Now().Add(testTimeout)
+	servertest.Until(s.t, pattern, testTimeout+time.Second, func() bool {
 		text := strings.Join(s.lines(), "\n")
 		require.True(s.t, time.Now().Before(end), "no %s in\n%s", pattern, text)
 		return re.MatchString(text)
@@ -133,7 +133,7 @@ func (s *terminal) requireExit(code int) {
 	s.t.Helper()
 	select {
 	case <-s.exit:
-	case <-time.After(patience):
+	case <-time.After(testTimeout):
 		require.Fail(s.t, "it has not ended")
 	}
 	require.Equal(s.t, code, s.cmd.ProcessState.ExitCode(), "%q", s.output())
@@ -146,5 +146,5 @@ func (s *terminal) requireExit(code int) {
 // screen.
 func (s *terminal) waitRestored() {
 	s.t.Helper()
-	servertest.Until(s.t, "the screen was left", patience, func() bool { return strings.HasSuffix(s.output(), "\x1b[?7h\x1b[?25h\x1b[?1049l") })
+	servertest.Until(s.t, "the screen was left", testTimeout, func() bool { return strings.HasSuffix(s.output(), "\x1b[?7h\x1b[?25h\x1b[?1049l") })
 }

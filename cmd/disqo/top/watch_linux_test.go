@@ -10,13 +10,13 @@ import (
 	"github.com/stretchr/testify/require"
 	"golang.org/x/sys/unix"
 
-	"github.com/disqo/disqo/bench"
+	"github.com/disqo/disqo/server/tests/process"
 	"github.com/disqo/disqo/server/tests/servertest"
 )
 
 func TestWatch(t *testing.T) {
 	t.Parallel()
-	port := strconv.Itoa(bench.FreePort()) // the broker is started again there
+	port := strconv.Itoa(process.FreePort()) // the broker is started again there
 	b := servertest.Start(t, "--port", port)
 	c := b.Dial(t)
 	c.Job("mail", "x")
@@ -40,9 +40,9 @@ func TestWatch(t *testing.T) {
 	s.waitFor(`\nlater +1`)
 
 	s.resize(120, 12)
-	servertest.Until(t, "it is drawn for another size", patience, func() bool { return len(s.lines()) == 12 })
+	servertest.Until(t, "it is drawn for another size", testTimeout, func() bool { return len(s.lines()) == 12 })
 	s.resize(80, 24)
-	servertest.Until(t, "and back", patience, func() bool { return len(s.lines()) == 24 })
+	servertest.Until(t, "and back", testTimeout, func() bool { return len(s.lines()) == 24 })
 
 	b.Stop(t)
 	s.waitFor(`(?s)^away: ` + b.Addr + `: .*; next try in \S+.*\nmail`)
@@ -92,7 +92,7 @@ func TestTerminalIsLeftAlone(t *testing.T) {
 	} {
 		s := onTerminal(t, test.env, test.addr)
 		s.requireExit(1)
-		servertest.Until(t, test.want, patience, func() bool { return strings.Contains(s.output(), test.want) })
+		servertest.Until(t, test.want, testTimeout, func() bool { return strings.Contains(s.output(), test.want) })
 		require.NotContains(t, s.output(), "\x1b")
 	}
 	out, err := exec.Command(servertest.Binary(t), "top", b.Addr).CombinedOutput()

@@ -7,11 +7,11 @@ import (
 	"time"
 
 	"github.com/disqo/disqo/server/acl"
-	"github.com/disqo/disqo/server/arg"
-	"github.com/disqo/disqo/server/catalog"
+	"github.com/disqo/disqo/server/command/catalog"
 	"github.com/disqo/disqo/server/command/reply"
 	"github.com/disqo/disqo/server/config"
-	"github.com/disqo/disqo/server/fault"
+	"github.com/disqo/disqo/server/internal/arg"
+	"github.com/disqo/disqo/server/internal/fault"
 	"github.com/disqo/disqo/server/resp"
 	"github.com/disqo/disqo/server/session"
 )
@@ -40,7 +40,7 @@ func ACL(s *session.Session, args [][]byte) {
 			}
 		}
 	case sub == "whoami" && len(rest) == 0:
-		s.Reply.BulkString(s.User().Name)
+		s.Reply.BulkString(s.Access.User().Name)
 	case sub == "cat" && len(rest) <= 1:
 		aclCat(s, rest)
 	case sub == "log" && len(rest) <= 1:

@@ -11,7 +11,8 @@ import (
 	"time"
 
 	"github.com/disqo/disqo/aof"
-	"github.com/disqo/disqo/server/fault"
+	"github.com/disqo/disqo/aof/errno"
+	"github.com/disqo/disqo/server/internal/fault"
 	"github.com/disqo/disqo/server/node/persistence"
 	"github.com/disqo/disqo/server/resp"
 	"github.com/disqo/disqo/server/session"
@@ -80,15 +81,16 @@ func backupError(err error, path, dir string) error {
 		text = "the backup was given up, as the node is stopping"
 	case errors.As(err, &full):
 		text = "the disk of the append-only file is full: make room there, and try again (" + full.Error() + ")"
-	case isAny(syscall.ENOSPC, syscall.EDQUOT):
+	case errno.Is(err, syscall.ENOSPC, syscall.EDQUOT):
 		text = "there is no room for " + path + ": make some there, and try again"
-	case isAny(syscall.EXDEV):
+	case errno.Is(err, syscall.EXDEV):
 		text = fmt.Sprintf("%s is not on the same file system as %s, and a backup is made of hard links: "+
 			"give a path on that one, and copy the directory from there", path, dir)
 	case errors.As(err, new(*os.LinkError)):
 		text = fmt.Sprintf("%s cannot have hard links to the files in %s (%v): give a path in a directory where it can, or stop the node and copy its directory",
 			path, dir, reason(err))
-	case isAny(fs.ErrPermission, fs.ErrNotExist, fs.ErrInvalid, syscall.ENOTDIR, syscall.EINVAL, syscall.ENAMETOOLONG, syscall.ELOOP, syscall.EROFS):
+	case isAny(fs.ErrPermission, fs.ErrNotExist, fs.ErrInvalid),
+		errno.Is(err, syscall.ENOTDIR, syscall.EINVAL, syscall.ENAMETOOLONG, syscall.ELOOP, syscall.EROFS):
 		text = fmt.Sprintf("%s cannot be made (%v): give a path in a directory that the broker's user may write to", path, reason(err))
 	default:
 		return err

@@ -4,12 +4,12 @@ import (
 	"strings"
 	"time"
 
-	"github.com/disqo/disqo/server/arg"
 	"github.com/disqo/disqo/server/broker"
-	"github.com/disqo/disqo/server/catalog"
+	"github.com/disqo/disqo/server/command/catalog"
 	"github.com/disqo/disqo/server/command/connection"
 	"github.com/disqo/disqo/server/command/reply"
-	"github.com/disqo/disqo/server/fault"
+	"github.com/disqo/disqo/server/internal/arg"
+	"github.com/disqo/disqo/server/internal/fault"
 	"github.com/disqo/disqo/server/resp"
 	"github.com/disqo/disqo/server/session"
 )
@@ -102,7 +102,7 @@ func clientList(s *session.Session, args [][]byte) {
 // visibleClients returns the clients that CLIENT LIST and CLIENT KILL reach. For a tenant, these are its own: others may
 // work on other queues. It returns only those that match, and that have the id, unless that is 0.
 func visibleClients(s *session.Session, id int64, match func(*broker.Client) bool) []*broker.Client {
-	u := s.User()
+	u := s.Access.User()
 	wanted := func(c *broker.Client) bool {
 		visible := !u.Tenant() || c.UserName() == u.Name
 		return visible && match(c)
@@ -193,10 +193,11 @@ func clientUnblock(s *session.Session, rest [][]byte) {
 		s.Fail(fault.ErrNotInteger)
 		return
 	}
-	c, u := s.Clients.Get(id), s.User()
+	c, u := s.Clients.Get(id), s.Access.User()
 	visible := c != nil && (!u.Tenant() || c.UserName() == u.Name)
 	ends := visible && c.Blocked.Load() && c.Unblock.CompareAndSwap(0, how)
-	if reply.Bool(s, ends); ends {
+	reply.Bool(s, ends)
+	if ends {
 		c.Wake()
 		awaitUnblocked(s, c)
 	}
@@ -239,7 +240,7 @@ func clientReply(s *session.Session, mode []byte) {
 		s.Reply.Error("ERR CLIENT REPLY OFF and SKIP are not allowed in MULTI")
 		return
 	}
-	s.SetReplies(on, skip)
+	s.Out.SetReplies(on, skip)
 	if on {
 		s.Reply.Status("OK")
 	}

@@ -2,8 +2,8 @@ package admin
 
 import (
 	"github.com/disqo/disqo/server/acl"
-	"github.com/disqo/disqo/server/arg"
-	"github.com/disqo/disqo/server/fault"
+	"github.com/disqo/disqo/server/internal/arg"
+	"github.com/disqo/disqo/server/internal/fault"
 	"github.com/disqo/disqo/server/session"
 )
 
@@ -13,7 +13,7 @@ var rightKill, _ = acl.RightFor("client", "kill")
 // clientNoEvict is CLIENT NO-EVICT ON|OFF. Others are closed in place of such a client, so only administrators
 // are exempt. The rest get OK too, because libraries send it when they connect, and give up after an error.
 func clientNoEvict(s *session.Session, mode []byte) {
-	on, u := arg.Is(mode, "ON"), s.User()
+	on, u := arg.Is(mode, "ON"), s.Access.User()
 	mayKill := u.May(rightKill) && !u.Tenant()
 	switch {
 	case !on && !arg.Is(mode, "OFF"):

@@ -3,21 +3,22 @@ package admin
 import (
 	"slices"
 
-	"github.com/disqo/disqo/server/arg"
 	"github.com/disqo/disqo/server/broker"
-	"github.com/disqo/disqo/server/fault"
-	"github.com/disqo/disqo/server/pubsub"
+	"github.com/disqo/disqo/server/broker/pubsub"
+	"github.com/disqo/disqo/server/internal/arg"
+	"github.com/disqo/disqo/server/internal/fault"
 	"github.com/disqo/disqo/server/session"
+	"github.com/disqo/disqo/server/session/subscriber"
 )
 
 // clientTracking is CLIENT TRACKING ON|OFF [option ...]. It ignores the options that only save invalidations.
 func clientTracking(s *session.Session, rest [][]byte) {
 	if !arg.Is(rest[0], "ON") {
-		s.StopTracking()
+		s.Subscriber.StopTracking()
 		s.Reply.Status("OK")
 		return
 	}
-	var o session.TrackingOptions
+	var o subscriber.TrackingOptions
 	for i := 1; i < len(rest); i++ {
 		switch arg.Lower(rest[i]) {
 		case "optin":
@@ -29,7 +30,8 @@ func clientTracking(s *session.Session, rest [][]byte) {
 		case "prefix":
 			i++
 		case "redirect":
-			if i++; i < len(rest) {
+			i++
+			if i < len(rest) {
 				o.Redirect = redirectTarget(s, rest[i])
 			}
 			if o.Redirect == nil && s.WarnedOfRedirect.CompareAndSwap(false, true) { // released versions accept it
@@ -39,7 +41,7 @@ func clientTracking(s *session.Session, rest [][]byte) {
 			}
 		}
 	}
-	s.StartTracking(o)
+	s.Subscriber.StartTracking(o, s.InExec)
 	s.Reply.Status("OK")
 }
 
@@ -50,7 +52,7 @@ func redirectTarget(s *session.Session, word []byte) *broker.Client {
 	if !ok || c == nil || c.HTTP || c.Sentinel() {
 		return nil
 	}
-	isChannel := func(name []byte) bool { return string(name) == session.InvalidationChannel }
+	isChannel := func(name []byte) bool { return string(name) == subscriber.InvalidationChannel }
 	listens := c.Subscribed() && slices.ContainsFunc(s.PubSub.Names(c.Subscriber.Load(), pubsub.Channel), isChannel)
 	if c.UserName() != s.Client.UserName() && !listens {
 		return nil
@@ -65,7 +67,7 @@ func clientCaching(s *session.Session, rest [][]byte) {
 		s.Fail(arg.UsageError(fault.ErrSyntax, "CLIENT CACHING", rest, 0))
 		return
 	}
-	if err := s.SetCaching(yes); err != nil {
+	if err := s.Subscriber.SetCaching(yes); err != nil {
 		s.Fail(err)
 		return
 	}

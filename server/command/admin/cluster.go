@@ -7,10 +7,10 @@ import (
 	"strings"
 
 	"github.com/disqo/disqo/cluster"
-	"github.com/disqo/disqo/server/arg"
 	"github.com/disqo/disqo/server/command/connection"
 	"github.com/disqo/disqo/server/command/reply"
-	"github.com/disqo/disqo/server/fault"
+	"github.com/disqo/disqo/server/internal/arg"
+	"github.com/disqo/disqo/server/internal/fault"
 	"github.com/disqo/disqo/server/resp"
 	"github.com/disqo/disqo/server/session"
 )
@@ -31,12 +31,16 @@ func Cluster(s *session.Session, args [][]byte) {
 		s.Reply.BulkString(s.Node.Self.ID())
 	case sub == "info" && len(rest) == 0:
 		clusterInfo(s)
+	case sub == "canstop" && len(rest) == 0:
+		clusterCanStop(s)
 	case sub == "forget" && len(rest) == 1:
 		clusterForget(s, string(rest[0]))
 	case sub == "reset" && len(rest) <= 1:
 		clusterReset(s, rest)
 	case sub == "leaving" && len(rest) <= 1:
 		clusterLeaving(s, rest)
+	case sub == "recover" && len(rest) == 0:
+		clusterRecover(s)
 	case sub == "saveconfig" && len(rest) == 0:
 		if err := s.Cluster.Save(); err != nil {
 			replySaveError(s, err)
@@ -117,6 +121,9 @@ func clusterForget(s *session.Session, id string) {
 		s.Reply.Error("ERR Invalid node identifier")
 		return
 	}
+	if cluster.ValidID(id) && id != s.Node.Self.ID() && !mayRemove(s, id) {
+		return
+	}
 	switch err := s.Cluster.Forget(id); {
 	case errors.Is(err, cluster.ErrSelf):
 		s.Reply.Error("ERR I tried hard but I can't forget myself...")
@@ -138,6 +145,9 @@ func clusterReset(s *session.Session, rest [][]byte) {
 	hard := len(rest) == 1 && arg.Is(rest[0], "HARD")
 	if len(rest) == 1 && !hard && !arg.Is(rest[0], "SOFT") {
 		s.Fail(arg.UsageError(fault.ErrSyntax, "CLUSTER RESET", rest, 0))
+		return
+	}
+	if !mayRemove(s, s.Node.Self.ID()) {
 		return
 	}
 	if err := s.Node.Queues.Flush(&s.Logged); err != nil {

@@ -3,8 +3,8 @@ package admin
 import (
 	"slices"
 
-	"github.com/disqo/disqo/server/arg"
 	"github.com/disqo/disqo/server/command/reply"
+	"github.com/disqo/disqo/server/internal/arg"
 	"github.com/disqo/disqo/server/session"
 )
 

@@ -6,11 +6,11 @@ import (
 	"strings"
 
 	"github.com/disqo/disqo/server/acl"
-	"github.com/disqo/disqo/server/arg"
 	"github.com/disqo/disqo/server/broker"
 	"github.com/disqo/disqo/server/command/reply"
 	"github.com/disqo/disqo/server/config"
-	"github.com/disqo/disqo/server/fault"
+	"github.com/disqo/disqo/server/internal/arg"
+	"github.com/disqo/disqo/server/internal/fault"
 	"github.com/disqo/disqo/server/resp"
 	"github.com/disqo/disqo/server/session"
 )
@@ -32,7 +32,7 @@ func Config(s *session.Session, args [][]byte) {
 	switch sub {
 	case "get":
 		pairs := s.Config.Match(string(args[2]))
-		if !s.User().Every() { // with the password of default, it could reach all queues
+		if !s.Access.User().Every() { // with the password of default, it could reach all queues
 			pairs = slices.DeleteFunc(pairs, func(p config.Pair) bool { return p.Name == "requirepass" })
 		}
 		s.Reply.Map(len(pairs))
@@ -126,7 +126,7 @@ func unsupportedDirective(name string) fault.Reply {
 // password. If requirepass was removed, the login does not change.
 func updateLogin(s *session.Session, value string) {
 	if value != "" && s.Client.UserName() == acl.DefaultName {
-		s.SetLogin(broker.Login{Name: acl.DefaultName, Password: acl.HashOf([]byte(value))})
+		s.Access.SetLogin(broker.Login{Name: acl.DefaultName, Password: acl.HashOf([]byte(value))})
 	}
 }
 
@@ -134,7 +134,6 @@ func configRewrite(s *session.Session) {
 	err := s.Config.Rewrite()
 	switch {
 	case err == nil:
-		s.Log.Info("the configuration file was rewritten", "file", s.Config.File(), "client", s.Client.Addr)
 		s.Reply.Status("OK")
 	case errors.Is(err, config.ErrNoFile):
 		s.Reply.Error("ERR The server is running without a config file")
@@ -147,5 +146,6 @@ func configRewrite(s *session.Session) {
 
 func resetStats(s *session.Session) {
 	s.Stats.Reset()
+	s.ResetRefusals()
 	s.Commands.Reset()
 }

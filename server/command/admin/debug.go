@@ -4,9 +4,9 @@ import (
 	"math"
 	"strconv"
 
-	"github.com/disqo/disqo/server/arg"
 	"github.com/disqo/disqo/server/command/reply"
-	"github.com/disqo/disqo/server/fault"
+	"github.com/disqo/disqo/server/internal/arg"
+	"github.com/disqo/disqo/server/internal/fault"
 	"github.com/disqo/disqo/server/resp"
 	"github.com/disqo/disqo/server/session"
 )
@@ -18,14 +18,13 @@ const maxSleep = 3_600_000
 func Debug(s *session.Session, args [][]byte) {
 	sub, rest := arg.Lower(args[1]), args[2:]
 	switch {
-	case sub == "flushall" && s.User().Tenant():
-		s.Reply.Error(s.RefuseLimited("debug|flushall"))
+	case sub == "flushall" && s.Access.User().Tenant():
+		s.Reply.Error(s.Access.RefuseLimited("debug|flushall"))
 	case sub == "flushall":
 		if err := s.Node.Flush(&s.Logged); err != nil {
 			s.Fail(err)
 			return
 		}
-		s.Log.Info("all jobs and queues were dropped", "client", s.Client.Addr)
 		s.Reply.Status("OK")
 	case sub == "sleep" && len(rest) == 1:
 		debugSleep(s, rest[0])

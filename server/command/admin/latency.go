@@ -4,10 +4,10 @@ import (
 	"fmt"
 	"strings"
 
-	"github.com/disqo/disqo/server/arg"
 	"github.com/disqo/disqo/server/broker"
 	"github.com/disqo/disqo/server/command/reply"
-	"github.com/disqo/disqo/server/fault"
+	"github.com/disqo/disqo/server/internal/arg"
+	"github.com/disqo/disqo/server/internal/fault"
 	"github.com/disqo/disqo/server/resp"
 	"github.com/disqo/disqo/server/session"
 )

@@ -1,8 +1,8 @@
 package admin
 
 import (
-	"github.com/disqo/disqo/server/arg"
-	"github.com/disqo/disqo/server/fault"
+	"github.com/disqo/disqo/server/internal/arg"
+	"github.com/disqo/disqo/server/internal/fault"
 	"github.com/disqo/disqo/server/session"
 )
 
@@ -21,7 +21,6 @@ func Shutdown(s *session.Session, args [][]byte) {
 			return
 		}
 	}
-	s.Log.Info("a client asked for SHUTDOWN", "client", s.Client.Addr)
 	s.Closing = true
 	s.Shutdown()
 }

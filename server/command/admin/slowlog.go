@@ -1,9 +1,9 @@
 package admin
 
 import (
-	"github.com/disqo/disqo/server/arg"
 	"github.com/disqo/disqo/server/command/reply"
-	"github.com/disqo/disqo/server/fault"
+	"github.com/disqo/disqo/server/internal/arg"
+	"github.com/disqo/disqo/server/internal/fault"
 	"github.com/disqo/disqo/server/session"
 )
 

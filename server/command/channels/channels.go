@@ -1,12 +1,12 @@
 package channels
 
 import (
-	"github.com/disqo/disqo/server/arg"
 	"github.com/disqo/disqo/server/broker"
+	"github.com/disqo/disqo/server/broker/pubsub"
 	"github.com/disqo/disqo/server/command/reply"
-	"github.com/disqo/disqo/server/fault"
+	"github.com/disqo/disqo/server/internal/arg"
+	"github.com/disqo/disqo/server/internal/fault"
 	"github.com/disqo/disqo/server/node/publish"
-	"github.com/disqo/disqo/server/pubsub"
 	"github.com/disqo/disqo/server/resp"
 	"github.com/disqo/disqo/server/session"
 )
@@ -96,7 +96,7 @@ func countSubscribers(s *session.Session, channels [][]byte) {
 	s.Reply.Array(2 * len(channels))
 	for i, name := range channels {
 		n := 0
-		if visible[i] || !s.User().Tenant() {
+		if visible[i] || !s.Access.User().Tenant() {
 			n = s.PubSub.Subscribers(string(name))
 		}
 		s.Reply.Bulk(name)

@@ -7,9 +7,9 @@ import (
 	"time"
 
 	"github.com/disqo/disqo/server/acl"
-	"github.com/disqo/disqo/server/arg"
 	"github.com/disqo/disqo/server/broker"
-	"github.com/disqo/disqo/server/fault"
+	"github.com/disqo/disqo/server/internal/arg"
+	"github.com/disqo/disqo/server/internal/fault"
 	"github.com/disqo/disqo/server/resp"
 	"github.com/disqo/disqo/server/session"
 )
@@ -52,15 +52,15 @@ func needsNoPassword(s *session.Session) bool {
 func authenticate(s *session.Session, user string, password []byte) string {
 	l := broker.Login{Sentinel: s.Client.Sentinel()}
 	if user == acl.DefaultName && needsNoPassword(s) {
-		s.SetLogin(l)
+		s.Access.SetLogin(l)
 		return ""
 	}
 	l.Name, l.Password = user, acl.HashOf(password)
 	if user == "" || l.Owner(s.Config.Get()) == nil {
-		s.LogRefused(acl.ReasonAuth, user, "AUTH")
+		s.Access.LogRefused(acl.ReasonAuth, user, "AUTH")
 		return errWrongPass
 	}
-	s.SetLogin(l)
+	s.Access.SetLogin(l)
 	return ""
 }
 
@@ -68,7 +68,7 @@ func authenticate(s *session.Session, user string, password []byte) string {
 // command of Redis: HELLO 2|3 [AUTH user password] [SETNAME name].
 func Hello(s *session.Session, args [][]byte) {
 	if len(args) == 1 {
-		if !s.Authenticated(s.Config.Get()) {
+		if !s.Access.Authenticated(s.Config.Get()) {
 			s.Reply.Error(string(fault.ErrNoAuth))
 			return
 		}
@@ -126,7 +126,7 @@ func helloOptions(s *session.Session, words [][]byte) (name *string, text string
 			return nil, text
 		}
 	}
-	if !s.Authenticated(s.Config.Get()) {
+	if !s.Access.Authenticated(s.Config.Get()) {
 		return nil, "NOAUTH HELLO must be called with the client already authenticated, otherwise the HELLO <proto> " +
 			"AUTH <user> <pass> option can be used to authenticate the client and select the RESP protocol version at the same time"
 	}
@@ -222,12 +222,12 @@ func Echo(s *session.Session, args [][]byte) { s.Reply.Bulk(args[1]) }
 
 // SELECT index
 func Select(s *session.Session, args [][]byte) {
-	n, err := s.ParseDatabase(args[1])
+	n, err := s.Access.ParseDatabase(args[1])
 	if err != nil {
 		s.Fail(err)
 		return
 	}
-	s.SelectDatabase(n)
+	s.Access.SelectDatabase(n)
 	s.Reply.Status("OK")
 }
 

@@ -2,6 +2,7 @@ package info
 
 import (
 	"fmt"
+	"strings"
 
 	"github.com/disqo/disqo/cluster"
 	"github.com/disqo/disqo/server/command/reply"
@@ -14,7 +15,8 @@ func infoCluster(s *session.Session, p func(string, any)) {
 	members := s.Cluster.Members()
 	links, linked := make([]peers.State, len(members)), 0
 	for i, m := range members {
-		if links[i] = s.Node.Peers.State(m.ID); links[i].Linked {
+		links[i] = s.Node.Peers.State(m.ID)
+		if links[i].Linked {
 			linked++
 		}
 	}
@@ -42,6 +44,8 @@ func infoCluster(s *session.Session, p func(string, any)) {
 	copies := s.Node.Recovery.Copies()
 	p("jobs_with_too_few_copies", copies.TooFew)
 	p("total_jobs_copied_again", copies.Repaired)
+	p("cluster_config_differs", strings.Join(s.Drift.Differing(), ","))
+	p("cluster_unjoined", reply.Bit(s.Unjoined()))
 	infoZones(members, p)
 	for i, m := range members[1:] {
 		st := links[1+i]

@@ -2,19 +2,18 @@ package info
 
 import (
 	"fmt"
-	"maps"
 	"os"
 	"runtime"
 	"runtime/metrics"
-	"slices"
 	"strings"
 	"time"
 
-	"github.com/disqo/disqo/server/arg"
 	"github.com/disqo/disqo/server/broker"
 	"github.com/disqo/disqo/server/command/connection"
 	"github.com/disqo/disqo/server/command/reply"
-	"github.com/disqo/disqo/server/fault"
+	"github.com/disqo/disqo/server/internal/arg"
+	"github.com/disqo/disqo/server/internal/fault"
+	"github.com/disqo/disqo/server/node/admission"
 	"github.com/disqo/disqo/server/session"
 	"github.com/disqo/disqo/store"
 )
@@ -37,7 +36,7 @@ var sections = []section{
 	{"replication", "Replication", false, infoReplication},
 	{"cluster", "Cluster", false, infoCluster},
 	{"cpu", "CPU", false, infoCPU},
-	{"keyspace", "Keyspace", false, infoKeyspace},
+	{"keyspace", "Keyspace", false, quickKeyCount.write},
 	{"commandstats", "Commandstats", true, infoCommandstats},
 }
 
@@ -70,6 +69,9 @@ func Text(s *session.Session, want string) string {
 			b.WriteString("\r\n")
 		}
 		fmt.Fprintf(&b, "# %s\r\n", sec.title)
+		if want == "keyspace" {
+			sec.write = fullKeyCount.write
+		}
 		sec.write(s, func(key string, value any) { fmt.Fprintf(&b, "%s:%v\r\n", key, value) })
 	}
 	return b.String()
@@ -137,6 +139,11 @@ func infoMemory(s *session.Session, p func(string, any)) {
 	p("maxmemory", s.Config.Get().MaxMemory)
 	p("maxmemory_policy", s.Config.Get().MaxMemoryPolicy)
 	p("memory_level", s.Node.Shards.MemoryLevel())
+	state := s.Refusal()
+	p("refuses_new_jobs", reply.Bit(state.Cause != admission.None))
+	p("refusal_cause", state.Cause.String())
+	p("admission_used", state.Used)
+	p("admission_limit", state.Limit)
 	infoUsedMemory(s.Node.Shards.MemoryParts(), p)
 	finished, evicted := s.Node.Shards.FinishedJobs()
 	p("finished_jobs", finished)
@@ -181,6 +188,9 @@ func infoStats(s *session.Session, p func(string, any)) {
 	p("instantaneous_output_kbps", fmt.Sprintf("%.2f", rate[2]/1024))
 	p("rejected_connections", s.Stats.Rejected.Recent())
 	p("evicted_clients", s.Stats.Evicted.Recent())
+	for _, cause := range admission.Causes {
+		p("refusals_"+strings.ReplaceAll(cause.String(), "-", "_"), s.RecentRefusals(cause))
+	}
 	subscriptions := s.PubSub.Stats()
 	p("pubsub_channels", subscriptions.Channels)
 	p("pubsub_patterns", subscriptions.Patterns)
@@ -202,14 +212,6 @@ func infoCPU(_ *session.Session, p func(string, any)) {
 	p("used_cpu_user", fmt.Sprintf("%.2f", t.user.Seconds()))
 	p("used_cpu_sys_children", fmt.Sprintf("%.2f", t.childSystem.Seconds()))
 	p("used_cpu_user_children", fmt.Sprintf("%.2f", t.childUser.Seconds()))
-}
-
-// infoKeyspace shows how many lists each database has, in the format of Redis.
-func infoKeyspace(s *session.Session, p func(string, any)) {
-	lists := s.ListsByDatabase()
-	for _, db := range slices.Sorted(maps.Keys(lists)) {
-		p(fmt.Sprint("db", db), fmt.Sprintf("keys=%d,expires=0,avg_ttl=0", lists[db]))
-	}
 }
 
 func infoCommandstats(s *session.Session, p func(string, any)) {

@@ -8,7 +8,7 @@ import (
 // For a tenant, INFO counts only its queues and their jobs.
 
 func visibleJobs(s *session.Session) (jobs int) {
-	if !s.User().Tenant() {
+	if !s.Access.User().Tenant() {
 		return s.Node.Shards.Jobs()
 	}
 	for _, n := range visibleCounts(s).Jobs {
@@ -18,7 +18,7 @@ func visibleJobs(s *session.Session) (jobs int) {
 }
 
 func visibleQueues(s *session.Session) (queues int) {
-	if !s.User().Tenant() {
+	if !s.Access.User().Tenant() {
 		return s.Node.Shards.Queues()
 	}
 	eachVisibleQueue(s, false, func(*store.QueueStat) { queues++ })
@@ -26,16 +26,16 @@ func visibleQueues(s *session.Session) (queues int) {
 }
 
 func visibleCounts(s *session.Session) (sum store.Counts) {
-	if !s.User().Tenant() {
+	if !s.Access.User().Tenant() {
 		return s.Node.Shards.Counts()
 	}
 	eachVisibleQueue(s, true, func(q *store.QueueStat) { sum.Add(&q.Counts) })
 	return sum
 }
 
-// eachVisibleQueue calls do with the queues that the user may access. See node.ScanQueues for all.
+// eachVisibleQueue calls do with the queues that the user may access. See shards.Shards.ScanQueues for all.
 func eachVisibleQueue(s *session.Session, all bool, do func(*store.QueueStat)) {
-	u := s.User()
+	u := s.Access.User()
 	s.Node.Shards.QueuesWith(u.Prefixes(""), all, func(q store.QueueStat) bool {
 		if u.Queue(q.Name) {
 			do(&q)

@@ -1,7 +1,7 @@
 package jobs
 
 import (
-	"github.com/disqo/disqo/server/arg"
+	"github.com/disqo/disqo/server/internal/arg"
 	"github.com/disqo/disqo/server/session"
 	"github.com/disqo/disqo/store/jobid"
 	"github.com/disqo/disqo/store/wire"

@@ -1,9 +1,9 @@
 package jobs
 
 import (
-	"github.com/disqo/disqo/server/arg"
 	"github.com/disqo/disqo/server/command/newjob"
 	"github.com/disqo/disqo/server/config"
+	"github.com/disqo/disqo/server/internal/arg"
 	"github.com/disqo/disqo/server/session"
 )
 
@@ -14,7 +14,7 @@ func AddJob(s *session.Session, args [][]byte) {
 	if err := req.Parse(args, &s.Attributes, s.Config.Get(), s.Node.Rules.Book().For(args[1]), s.Node.Queues.DefaultCopies()); err != nil {
 		s.Fail(err)
 	} else {
-		req.Spec.ByConsumer = s.User().MayConsume()
+		req.Spec.ByConsumer = s.Access.User().MayConsume()
 		s.Add(&req.Spec, req.Timeout, req.Async)
 	}
 	s.Attributes.Group = nil // it would keep the client's input from being freed

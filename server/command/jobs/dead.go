@@ -3,11 +3,11 @@ package jobs
 import (
 	"math"
 
-	"github.com/disqo/disqo/server/arg"
-	"github.com/disqo/disqo/server/catalog"
+	"github.com/disqo/disqo/server/command/catalog"
 	"github.com/disqo/disqo/server/command/newjob"
 	"github.com/disqo/disqo/server/config"
-	"github.com/disqo/disqo/server/fault"
+	"github.com/disqo/disqo/server/internal/arg"
+	"github.com/disqo/disqo/server/internal/fault"
 	"github.com/disqo/disqo/server/session"
 	"github.com/disqo/disqo/store/wire"
 )
@@ -32,14 +32,14 @@ func Nack(s *session.Session, args [][]byte) {
 
 // BURY id[:token] [id[:token] ...] [REASON text] [CLUSTER]
 func Bury(s *session.Session, args [][]byte) {
-	args, cluster := arg.CutCluster(args)
+	args, named := arg.CutScope(args)
 	c := wire.Command{Op: wire.OpBury}
 	ids, err := splitOptions("BURY", args, &c)
 	if err != nil {
 		s.Fail(err)
 		return
 	}
-	s.Change(&session.Change{Command: c, IDs: ids, Cluster: cluster})
+	s.Change(&session.Change{Command: c, IDs: ids, Cluster: named == arg.ScopeCluster}) // workers rely on TRYAGAIN, whatever command-scope says
 }
 
 // splitOptions returns the job IDs of NACK or BURY, and puts the options into c, which then shares the memory of the arguments.
@@ -88,7 +88,8 @@ func setOption(c *wire.Command, option, value []byte) (words int, err error) {
 		seconds, err = arg.InRange(value, 1, arg.MaxSeconds, "ERR TTL must be a number > 0", "TTL")
 		c.TTL = uint32(seconds)
 	case arg.Is(option, "BODY"):
-		if c.Body = value; value == nil {
+		c.Body = value
+		if value == nil {
 			c.Body = []byte{}
 		}
 	default:
@@ -126,7 +127,7 @@ func singleOption(name, option string, args [][]byte) (value []byte, given bool,
 
 // PROMOTE id [PRIORITY n] [CLUSTER]. Without PRIORITY, the job moves to the front of its queue.
 func Promote(s *session.Session, args [][]byte) {
-	args, cluster := arg.CutCluster(args)
+	args, named := arg.CutScope(args)
 	priority := int64(0)
 	value, given, err := singleOption("PROMOTE", "PRIORITY", args)
 	if given {
@@ -137,5 +138,5 @@ func Promote(s *session.Session, args [][]byte) {
 		return
 	}
 	c := wire.Command{Op: wire.OpPromote, Priority: uint32(priority)}
-	s.Change(&session.Change{Command: c, IDs: args[1:2], Cluster: cluster})
+	s.Change(&session.Change{Command: c, IDs: args[1:2], Cluster: s.Scope(named) != arg.ScopeLocal})
 }

@@ -4,13 +4,13 @@ import (
 	"bytes"
 	"math"
 
-	"github.com/disqo/disqo/server/arg"
 	"github.com/disqo/disqo/server/config"
-	"github.com/disqo/disqo/server/fault"
+	"github.com/disqo/disqo/server/internal/arg"
+	"github.com/disqo/disqo/server/internal/fault"
 	"github.com/disqo/disqo/server/session"
 )
 
-// GETJOB [NOHANG] [TIMEOUT ms] [COUNT n] [WITHCOUNTERS] [WITHTOKEN] [WITHTRIES] [WITHKICKS] [HELD] FROM queue [queue ...]
+// GETJOB [NOHANG] [TIMEOUT ms] [COUNT n] [WITHCOUNTERS] [WITHTOKEN] [WITHTRIES] [WITHKICKS] [WITHCRASHES] [HELD] [LOCAL] FROM queue [queue ...]
 func GetJob(s *session.Session, args [][]byte) {
 	req, err := ParseGetJob(args, s.Config.Get())
 	if req.Shares != nil && !s.Client.OfOtherNode() {
@@ -39,6 +39,8 @@ func ParseGetJob(args [][]byte, cfg *config.Config) (req session.GetJob, err err
 			req.Tries = true
 		case arg.Is(word, "WITHKICKS"):
 			req.Kicks = true
+		case arg.Is(word, "WITHCRASHES"):
+			req.Crashes = true
 		case arg.Is(word, "HELD"):
 			req.Held = true
 		case arg.Is(word, "TIMEOUT") && more:
@@ -68,6 +70,8 @@ func ParseGetJob(args [][]byte, cfg *config.Config) (req session.GetJob, err err
 				}
 			}
 			return req, nil
+		case arg.Is(word, "LOCAL"):
+			req.Scope = arg.ScopeLocal
 		default:
 			return req, arg.UsageError(fault.ErrSyntax, "GETJOB", args, i)
 		}

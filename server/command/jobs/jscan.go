@@ -6,14 +6,15 @@ import (
 	"maps"
 	"slices"
 
-	"github.com/disqo/disqo/server/arg"
 	"github.com/disqo/disqo/server/command/reply"
 	"github.com/disqo/disqo/server/command/scan"
-	"github.com/disqo/disqo/server/fault"
-	"github.com/disqo/disqo/server/glob"
+	"github.com/disqo/disqo/server/internal/arg"
+	"github.com/disqo/disqo/server/internal/fault"
+	"github.com/disqo/disqo/server/internal/glob"
 	"github.com/disqo/disqo/server/node/search"
 	"github.com/disqo/disqo/server/session"
 	"github.com/disqo/disqo/store"
+	"github.com/disqo/disqo/store/similar"
 	"github.com/disqo/disqo/store/wire"
 )
 
@@ -65,10 +66,11 @@ func parseJScan(s *session.Session, args [][]byte) (a jScanArgs, err error) {
 	case a.reply == replyReasons && *states&^store.Dead.Of() != 0:
 		err = fault.Reply("ERR REPLY reasons counts dead jobs only; leave STATE out")
 	case a.reply == replyReasons:
-		if *states = store.Dead.Of(); !a.Counted {
+		*states = store.Dead.Of()
+		if !a.Counted {
 			a.Count = reasonsCount
 		}
-	case *states == 0 && a.Cluster: // an acknowledged job has ended, and waits only until its holders know
+	case *states == 0 && a.AsksAll(): // an acknowledged job has ended, and waits only until its holders know
 		*states = store.AllStates &^ store.Acked.Of()
 	case *states == 0:
 		*states = store.AllStates
@@ -81,7 +83,7 @@ func (a *jScanArgs) parseOption(s *session.Session, word, value []byte) (int, er
 	var once *[]byte
 	switch {
 	case arg.Is(word, "QUEUE"):
-		a.filter.Queue = append([]byte{}, s.FullName(value)...)
+		a.filter.Queue = append([]byte{}, s.Access.FullName(value)...)
 	case arg.Is(word, "STATE"):
 		state, ok := store.ParseState(arg.Lower(value))
 		delayed := arg.Is(value, store.Delayed.String())
@@ -111,6 +113,8 @@ func (a *jScanArgs) parseOption(s *session.Session, word, value []byte) (int, er
 		once = &a.filter.Key
 	case arg.Is(word, "REASON"):
 		once = &a.filter.Reason
+	case arg.Is(word, "SIMILAR"):
+		once, value = &a.filter.Similar, similar.Pattern(value)
 	default:
 		return 0, nil
 	}
@@ -137,15 +141,18 @@ func (a *jScanArgs) search(s *session.Session) *search.Query {
 
 // JSCAN shows the jobs in the queues that the user may access.
 //
-// JSCAN [cursor] [COUNT n] [BUSYLOOP] [QUEUE q] [STATE s]... [MATCH pattern | SEARCH text] [UNIQUE key] [REASON text] [LATEST]
-// [REPLY id|all|full|reasons] [CLUSTER]
+// JSCAN [cursor] [COUNT n] [BUSYLOOP] [QUEUE q] [STATE s]... [MATCH pattern | SEARCH text] [UNIQUE key] [REASON text] [SIMILAR text] [LATEST]
+// [REPLY id|all|full|reasons] [CLUSTER|LOCAL]
 func JScan(s *session.Session, args [][]byte) {
 	a, err := parseJScan(s, args)
+	if err == nil && s.Scope(a.Scope) == arg.ScopeUnified {
+		a, err = a.unified(s)
+	}
 	switch {
 	case err != nil:
 		s.Fail(err)
-	case a.Cluster, a.latest:
-		jScanCluster(s, &a, args)
+	case a.AsksAll(), a.latest:
+		jScanCluster(s, &a, a.Words)
 	case a.reply == replyReasons:
 		scanReasons(s, &a)
 	default:
@@ -170,7 +177,7 @@ func JScan(s *session.Session, args [][]byte) {
 func scanReasons(s *session.Session, a *jScanArgs) {
 	var reasons reasonCounts
 	steps, enough := a.Steps()
-	limit := s.ReplyLimit()
+	limit := s.Out.ReplyLimit()
 	next := s.Node.Searcher.ScanJobs(a.search(s), a.Cursor, steps, !a.Busyloop, func(j *store.Job) bool {
 		reasons.add(j.Reason())
 		enough--

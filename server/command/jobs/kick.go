@@ -6,12 +6,13 @@ import (
 	"math"
 	"slices"
 
-	"github.com/disqo/disqo/server/arg"
-	"github.com/disqo/disqo/server/command/inquiry"
-	"github.com/disqo/disqo/server/fault"
+	"github.com/disqo/disqo/server/command/fanout"
+	"github.com/disqo/disqo/server/internal/arg"
+	"github.com/disqo/disqo/server/internal/fault"
 	"github.com/disqo/disqo/server/session"
 	"github.com/disqo/disqo/store"
 	"github.com/disqo/disqo/store/jobid"
+	"github.com/disqo/disqo/store/similar"
 	"github.com/disqo/disqo/store/wire"
 )
 
@@ -20,7 +21,8 @@ type kickArgs struct {
 	queue   []byte
 	count   int
 	reason  []byte // nil: any
-	cluster bool
+	similar []byte // the pattern of the reason; nil: any
+	scope   arg.Scope
 }
 
 func parseKick(args [][]byte) (a kickArgs, err error) {
@@ -28,8 +30,7 @@ func parseKick(args [][]byte) (a kickArgs, err error) {
 	counted := false
 	for i := 2; i < len(args); i++ {
 		switch word, hasValue := args[i], i+1 < len(args); {
-		case arg.Is(word, "CLUSTER") && !a.cluster:
-			a.cluster = true
+		case a.scope == arg.ScopeUnset && a.scope.Take(word):
 		case arg.Is(word, "COUNT") && hasValue && !counted:
 			i++
 			n, ok := arg.ParseInt(args[i])
@@ -40,6 +41,9 @@ func parseKick(args [][]byte) (a kickArgs, err error) {
 		case arg.Is(word, "REASON") && hasValue && a.reason == nil:
 			i++
 			a.reason = append([]byte{}, args[i]...)
+		case arg.Is(word, "SIMILAR") && hasValue && a.similar == nil:
+			i++
+			a.similar = similar.Pattern(args[i])
 		default:
 			return a, arg.UsageError(fault.ErrSyntax, "KICK", args, i)
 		}
@@ -47,19 +51,19 @@ func parseKick(args [][]byte) (a kickArgs, err error) {
 	return a, nil
 }
 
-// KICK queue [COUNT n] [REASON text] [CLUSTER]
+// KICK queue [COUNT n] [REASON text] [SIMILAR text] [CLUSTER|LOCAL]
 func Kick(s *session.Session, args [][]byte) {
 	a, err := parseKick(args)
 	kicked := 0
 	switch {
 	case err != nil:
-	case a.cluster:
-		var q *session.Inquiry
-		if q, err = s.Inquire(); err == nil {
+	case a.scope == arg.ScopeCluster, s.Scope(a.scope) == arg.ScopeUnified && s.MayFanOut():
+		var q *session.FanOut
+		if q, err = s.BeginFanOut(); err == nil {
 			kicked, err = a.kickAt(s, q)
 		}
-	case a.reason != nil:
-		kicked, err = a.kickAt(s, s.InquireHere())
+	case a.reason != nil, a.similar != nil:
+		kicked, err = a.kickAt(s, s.BeginLocalFanOut())
 	default:
 		kicked, err = s.Node.Queues.Kick(a.queue, a.count, &s.Logged)
 	}
@@ -67,22 +71,23 @@ func Kick(s *session.Session, args [][]byte) {
 		s.Fail(err)
 		return
 	}
-	s.Reply.Int(int64(kicked))
+	s.ReplyKicked(kicked, func() { s.Reply.Int(int64(kicked)) })
 }
 
 // kickAt kicks the dead jobs that some nodes hold, batch by batch and the oldest first. A job that dies again meanwhile is behind the
 // next batch, so it is not kicked twice.
-func (a *kickArgs) kickAt(s *session.Session, q *session.Inquiry) (kicked int, err error) {
+func (a *kickArgs) kickAt(s *session.Session, q *session.FanOut) (kicked int, err error) {
 	for page := (deadPage{Place: store.Place{Created: math.MinInt64}, More: true}); page.More && kicked < a.count; {
 		if s.Stopping() {
 			return 0, withProgress(fault.ErrLeaving, kicked, "kicked")
 		}
 		var ids []jobid.ID
-		if ids, page, err = a.nextDead(q, page.Place, min(a.count-kicked, inquiry.Batch)); err != nil {
+		if ids, page, err = a.nextDead(q, page.Place, a.batchSize(kicked)); err != nil {
 			return 0, withProgress(err, kicked, "kicked")
 		}
-		n, err := a.kickBatch(s, q, ids)
-		if kicked += n; err != nil {
+		n, err := a.kickBatch(s, q, ids, a.count-kicked)
+		kicked += n
+		if err != nil {
 			return 0, withProgress(err, kicked, "kicked")
 		}
 	}
@@ -92,6 +97,14 @@ func (a *kickArgs) kickAt(s *session.Session, q *session.Inquiry) (kicked int, e
 	return kicked, nil
 }
 
+// batchSize returns how many dead jobs to list next. The holders do not apply SIMILAR, which version 0.4 lacks, so few of them may match.
+func (a *kickArgs) batchSize(kicked int) int {
+	if a.similar != nil {
+		return fanout.Batch
+	}
+	return min(a.count-kicked, fanout.Batch)
+}
+
 // deadPage is the record that says up to which place a list of dead jobs is complete.
 type deadPage struct {
 	store.Place
@@ -99,8 +112,8 @@ type deadPage struct {
 }
 
 // nextDead returns up to limit jobs after a place that are dead at some node, the oldest first.
-func (a *kickArgs) nextDead(q *session.Inquiry, after store.Place, limit int) (ids []jobid.ID, page deadPage, err error) {
-	args := [][]byte{a.queue, inquiry.Pack(after), inquiry.Pack(uint32(limit))}
+func (a *kickArgs) nextDead(q *session.FanOut, after store.Place, limit int) (ids []jobid.ID, page deadPage, err error) {
+	args := [][]byte{a.queue, fanout.Pack(after), fanout.Pack(uint32(limit))}
 	if a.reason != nil {
 		args = append(args, a.reason)
 	}
@@ -110,14 +123,14 @@ func (a *kickArgs) nextDead(q *session.Inquiry, after store.Place, limit int) (i
 	}
 	var places []store.Place
 	for _, answer := range answers {
-		found, texts, err := inquiry.ReadRecords[store.Place](answer, 0, 1)
+		found, texts, err := fanout.ReadRecords[store.Place](answer, 0, 1)
 		if err != nil {
 			return nil, page, err
 		}
-		end, err := inquiry.Unpack[deadPage](texts[0], 1)
+		end, err := fanout.Unpack[deadPage](texts[0], 1)
 		stuck := err == nil && end[0].More && end[0].Compare(after) <= 0
 		if err != nil || stuck {
-			return nil, page, inquiry.ErrBadRecords
+			return nil, page, fanout.ErrBadRecords
 		}
 		places = append(places, found...)
 		endsSooner := !page.More || end[0].Compare(page.Place) < 0
@@ -130,31 +143,32 @@ func (a *kickArgs) nextDead(q *session.Inquiry, after store.Place, limit int) (i
 		if page.More && p.Compare(page.Place) > 0 {
 			break
 		}
-		if ids = append(ids, p.ID); len(ids) == limit {
+		ids = append(ids, p.ID)
+		if len(ids) == limit {
 			return ids, deadPage{p, true}, nil
 		}
 	}
 	return ids, page, nil
 }
 
-// kickBatch kicks those of some jobs that are dead for the given reason. The holder that has listed a job may be behind the others.
-func (a *kickArgs) kickBatch(s *session.Session, q *session.Inquiry, ids []jobid.ID) (kicked int, err error) {
-	jobs, err := inquiry.Locate(q, ids)
+// kickBatch kicks up to limit of some jobs, if they are dead for the given reason. The holder that has listed a job may be behind.
+func (a *kickArgs) kickBatch(s *session.Session, q *session.FanOut, ids []jobid.ID, limit int) (kicked int, err error) {
+	jobs, err := fanout.Locate(q, ids)
 	if err != nil {
 		return 0, err
 	}
-	jobs = slices.DeleteFunc(jobs, func(j inquiry.Job) bool {
+	jobs = slices.DeleteFunc(jobs, func(j fanout.Job) bool {
 		otherReason := a.reason != nil && !store.ReasonIs(j.Reason, a.reason)
-		return j.State != store.Dead || otherReason
+		return j.State != store.Dead || otherReason || !similar.Matches(j.Reason, a.similar)
 	})
-	kicked, _, err = runAtOwners(q, wire.OpKick, jobs)
+	kicked, _, err = runAtOwners(q, wire.OpKick, jobs[:min(len(jobs), limit)])
 	return kicked, err
 }
 
 // DeadJobs is the part "dead-jobs queue after limit [reason]". The records are places, and the text is a deadPage.
 func DeadJobs(s *session.Session, args [][]byte) {
-	after, err := inquiry.Unpack[store.Place](args[2], 1)
-	limit, badLimit := inquiry.Unpack[uint32](args[3], 1)
+	after, err := fanout.Unpack[store.Place](args[2], 1)
+	limit, badLimit := fanout.Unpack[uint32](args[3], 1)
 	if err = cmp.Or(err, badLimit); err != nil {
 		s.Fail(err)
 		return
@@ -163,6 +177,6 @@ func DeadJobs(s *session.Session, args [][]byte) {
 	if len(args) > 4 {
 		reason = append([]byte{}, args[4]...)
 	}
-	found, until, more := s.Node.Searcher.DeadJobs(args[1], reason, after[0], int(min(limit[0], inquiry.Batch)))
-	inquiry.ReplyRecords(s, found, inquiry.Pack(deadPage{until, more}))
+	found, until, more := s.Node.Searcher.DeadJobs(args[1], reason, after[0], int(min(limit[0], fanout.Batch)))
+	fanout.ReplyRecords(s, found, fanout.Pack(deadPage{until, more}))
 }

@@ -103,7 +103,7 @@ func showJob(s *session.Session, j *store.Job, known bool, elements int) {
 	r.BulkString("id")
 	session.WriteID(r, &j.ID)
 	r.BulkString("queue")
-	content(func() { r.BulkString(s.ShownName(j.Queue)) })
+	content(func() { r.BulkString(s.Access.ShownName(j.Queue)) })
 	r.BulkString("state")
 	r.BulkString(j.State.String())
 	for _, f := range [...]struct {

@@ -4,23 +4,27 @@ import (
 	"cmp"
 	"slices"
 
-	"github.com/disqo/disqo/server/command/inquiry"
+	"github.com/disqo/disqo/server/command/fanout"
 	"github.com/disqo/disqo/server/session"
 	"github.com/disqo/disqo/store"
 	"github.com/disqo/disqo/store/jobid"
 )
 
-// showCluster is SHOW id [FULL] CLUSTER. valid is false if no node can have made the id.
-func showCluster(s *session.Session, id jobid.ID, valid, full bool) error {
-	q, err := s.Inquire()
+// showCluster is SHOW id [FULL] for all nodes. valid is false if no node can have made the id. unified asks for the reply of a single
+// node, which forgets a job when it is acknowledged.
+func showCluster(s *session.Session, id jobid.ID, valid, full, unified bool) error {
+	q, err := s.BeginFanOut()
 	if err != nil {
 		return err
 	}
 	var replies [][]byte
+	ended := false
 	if valid {
-		jobs, err := inquiry.LocateOwn(s, q, []jobid.ID{id})
-		if err == nil && jobs[0].Owner != "" {
-			replies, err = fetchShown(q, jobs, showing{full, store.AllStates})
+		jobs, err := fanout.LocateOwn(s, q, []jobid.ID{id})
+		known := err == nil && jobs[0].Owner != ""
+		ended = known && unified && jobs[0].State == store.Acked
+		if known && !ended {
+			replies, err = fetchShown(q, jobs, showing{full, store.AllStates}, unified)
 		}
 		if err != nil {
 			return err
@@ -29,10 +33,15 @@ func showCluster(s *session.Session, id jobid.ID, valid, full bool) error {
 	from := len(s.Reply.B)
 	switch {
 	case len(replies) > 0:
-		if err = inquiry.AddReplies(s, replies); err == nil {
+		if err := fanout.AddReplies(s, replies); err != nil {
+			return err
+		}
+		if unified {
+			q.AddIncompleteField(from)
+		} else {
 			q.MarkIncomplete(from)
 		}
-	case q.Complete():
+	case ended, q.Complete():
 		s.Reply.Null()
 	default:
 		err = q.Incomplete("the nodes that answered do not know the job")
@@ -46,21 +55,26 @@ type showing struct {
 	States store.States // a job that is in none of these by now is not shown
 }
 
-// ShowJobs is the part "show-jobs showing ids". The records are the indexes of the jobs that it shows, and each text is a reply.
+// ShowJobs is the part "show-jobs showing ids [unified]". The records are the indexes of the jobs that it shows, and each text is a reply.
 func ShowJobs(s *session.Session, args [][]byte) {
-	how, err := inquiry.Unpack[showing](args[1], 1)
-	ids, badIDs := inquiry.Unpack[jobid.ID](args[2], 0)
+	how, err := fanout.Unpack[showing](args[1], 1)
+	ids, badIDs := fanout.Unpack[jobid.ID](args[2], 0)
 	if err = cmp.Or(err, badIDs); err != nil {
 		s.Fail(err)
 		return
 	}
+	show := showAsOwner
+	if fanout.IsSet(args, 3) {
+		show = showAsSingleNode
+	}
 	var shown []uint32
 	var replies [][]byte
 	for i := range ids {
-		reply := inquiry.Written(s, func() {
-			s.Node.Searcher.Sight(&ids[i], func(j *store.Job, seen store.Sighting) {
-				if j.State = seen.State; s.User().Queue(j.Queue) && how[0].States.Has(j.State) {
-					showAsOwner(s, j, how[0].Full)
+		reply := fanout.Written(s, func() {
+			s.Node.Searcher.Replica(&ids[i], func(j *store.Job, seen store.ReplicaStatus) {
+				j.State = seen.State
+				if s.Access.User().Queue(j.Queue) && how[0].States.Has(j.State) {
+					show(s, j, how[0].Full)
 				}
 			})
 		})
@@ -68,7 +82,19 @@ func ShowJobs(s *session.Session, args [][]byte) {
 			shown, replies = append(shown, uint32(i)), append(replies, reply)
 		}
 	}
-	inquiry.ReplyRecords(s, shown, replies...)
+	fanout.ReplyRecords(s, shown, replies...)
+}
+
+// showAsSingleNode shows a job as SHOW does without CLUSTER, which calls a delayed job active.
+func showAsSingleNode(s *session.Session, j *store.Job, full bool) {
+	if j.State == store.Delayed {
+		j.State = store.Active
+	}
+	if full {
+		showFull(s, j)
+	} else {
+		showJob(s, j, true, showPlain)
+	}
 }
 
 func showAsOwner(s *session.Session, j *store.Job, full bool) {
@@ -78,37 +104,38 @@ func showAsOwner(s *session.Session, j *store.Job, full bool) {
 	}
 	from := len(s.Reply.B)
 	showFull(s, j)
-	s.ExtendArray(from, 2)
+	s.Out.ExtendArray(from, 2)
 	s.Reply.BulkString("node")
 	s.Reply.BulkString(s.Node.Self.ID())
 }
 
 // fetchShown returns the replies to SHOW for jobs, in their order. Jobs that have ended or changed their state meanwhile are left out.
-func fetchShown(q *session.Inquiry, jobs []inquiry.Job, how showing) ([][]byte, error) {
+func fetchShown(q *session.FanOut, jobs []fanout.Job, how showing, unified bool) ([][]byte, error) {
 	replies := make([][]byte, len(jobs))
-	if err := askOwnersToShow(q, jobs, how, replies); err != nil {
+	if err := askOwnersToShow(q, jobs, how, unified, replies); err != nil {
 		return nil, err
 	}
-	var missed []*inquiry.Job // their owners have failed, or have handed them over
+	var missed []*fanout.Job // their owners have failed, or have handed them over
 	for i := range jobs {
-		if jobs[i].Owner = ""; replies[i] == nil {
+		jobs[i].Owner = ""
+		if replies[i] == nil {
 			missed = append(missed, &jobs[i])
 		}
 	}
-	if err := inquiry.ChooseOwners(q, missed); err != nil {
+	if err := fanout.ChooseOwners(q, missed); err != nil {
 		return nil, err
 	}
-	err := askOwnersToShow(q, jobs, how, replies)
+	err := askOwnersToShow(q, jobs, how, unified, replies)
 	return slices.DeleteFunc(replies, func(reply []byte) bool { return reply == nil }), err
 }
 
 // askOwnersToShow sets the replies for the jobs that their owners show.
-func askOwnersToShow(q *session.Inquiry, jobs []inquiry.Job, how showing, replies [][]byte) error {
+func askOwnersToShow(q *session.FanOut, jobs []fanout.Job, how showing, unified bool, replies [][]byte) error {
 	places, args := map[string][]int{}, map[string][][]byte{}
 	for i := range jobs {
 		if j := &jobs[i]; j.Owner != "" {
 			if args[j.Owner] == nil {
-				args[j.Owner] = [][]byte{inquiry.Pack(how), nil}
+				args[j.Owner] = [][]byte{fanout.Pack(how), nil, fanout.Pack(unified)}
 			}
 			places[j.Owner], args[j.Owner][1] = append(places[j.Owner], i), append(args[j.Owner][1], j.ID[:]...)
 		}
@@ -118,13 +145,13 @@ func askOwnersToShow(q *session.Inquiry, jobs []inquiry.Job, how showing, replie
 		return err
 	}
 	for _, a := range answers {
-		shown, texts, err := inquiry.ReadRecords[uint32](a, 1, 0)
+		shown, texts, err := fanout.ReadRecords[uint32](a, 1, 0)
 		if err != nil {
 			return err
 		}
 		for i, index := range shown {
 			if int(index) >= len(places[a.Node]) {
-				return inquiry.ErrBadRecords
+				return fanout.ErrBadRecords
 			}
 			replies[places[a.Node][index]] = texts[i]
 		}

@@ -6,10 +6,10 @@ import (
 	"slices"
 	"time"
 
-	"github.com/disqo/disqo/server/arg"
 	"github.com/disqo/disqo/server/broker"
 	"github.com/disqo/disqo/server/command/reply"
-	"github.com/disqo/disqo/server/fault"
+	"github.com/disqo/disqo/server/internal/arg"
+	"github.com/disqo/disqo/server/internal/fault"
 	"github.com/disqo/disqo/server/resp"
 	"github.com/disqo/disqo/server/session"
 	"github.com/disqo/disqo/store"
@@ -28,7 +28,7 @@ type worker struct {
 	queueCount, jobCount int
 }
 
-// WORKERS [QUEUE q] [CLUSTER]
+// WORKERS [QUEUE q] [CLUSTER|LOCAL]
 //
 // It also is the part that other nodes ask for. The leader then adds the jobs that it has delivered to their clients.
 func Workers(s *session.Session, args [][]byte) {
@@ -65,30 +65,30 @@ func Workers(s *session.Session, args [][]byte) {
 
 // parseWorkers returns QUEUE with its value, if the command has that option.
 func parseWorkers(s *session.Session, args [][]byte) (filter [][]byte, cluster bool, err error) {
+	var named arg.Scope
 	for i := 1; i < len(args); i++ {
 		switch {
 		case arg.Is(args[i], "QUEUE") && i+1 < len(args) && filter == nil:
 			filter = args[i : i+2]
 			i++
-		case arg.Is(args[i], "CLUSTER"):
-			cluster = true
+		case named.Take(args[i]):
 		default:
 			return nil, false, arg.UsageError(fault.ErrSyntax, "WORKERS", args, i)
 		}
 	}
-	if u := s.User(); filter != nil && !u.Queue(string(s.FullName(filter[1]))) {
-		return nil, false, fault.Reply(s.RefuseQueue(u, "the queue", s.FullName(filter[1])))
+	if u := s.Access.User(); filter != nil && !u.Queue(string(s.Access.FullName(filter[1]))) {
+		return nil, false, fault.Reply(s.Access.RefuseQueue(u, "the queue", s.Access.FullName(filter[1])))
 	}
-	return filter, cluster, nil
+	return filter, s.Scope(named) != arg.ScopeLocal, nil
 }
 
 // workersHere returns the workers that this node knows, with the queues and jobs that the client may and wants to see.
 // Those of other nodes have only jobs.
 func workersHere(s *session.Session, filter [][]byte) (list []worker) {
-	u := s.User()
+	u := s.Access.User()
 	hidden := func(queue string) bool {
-		filteredOut := filter != nil && s.ShownName(queue) != string(filter[1])
-		return !s.Sees(queue) || !u.Queue(queue) || filteredOut
+		filteredOut := filter != nil && s.Access.ShownName(queue) != string(filter[1])
+		return !s.Access.Sees(queue) || !u.Queue(queue) || filteredOut
 	}
 	for _, w := range s.Workers.List() {
 		w.Node = cmp.Or(w.Node, s.Node.Self.ID())
@@ -103,21 +103,21 @@ func workersHere(s *session.Session, filter [][]byte) (list []worker) {
 		w := &list[i]
 		w.Queues, w.Jobs = w.Queues[:min(most, w.queueCount)], w.Jobs[:min(most, w.jobCount)]
 		for k := range w.Queues {
-			w.Queues[k] = s.ShownName(w.Queues[k])
+			w.Queues[k] = s.Access.ShownName(w.Queues[k])
 		}
 		for k := range w.Jobs {
-			w.Jobs[k].Queue = s.ShownName(w.Jobs[k].Queue)
+			w.Jobs[k].Queue = s.Access.ShownName(w.Jobs[k].Queue)
 		}
 	}
 	return list
 }
 
 // workersAt returns what workersHere returns at other nodes.
-func workersAt(s *session.Session, nodes []string, filter [][]byte) (list []worker, q *session.Inquiry, err error) {
+func workersAt(s *session.Session, nodes []string, filter [][]byte) (list []worker, q *session.FanOut, err error) {
 	if len(nodes) == 0 {
-		return nil, s.InquireHere(), nil
+		return nil, s.BeginLocalFanOut(), nil
 	}
-	if q, err = s.Inquire(); err != nil {
+	if q, err = s.BeginFanOut(); err != nil {
 		return nil, nil, err
 	}
 	each := make(map[string][][]byte, len(nodes))
@@ -169,7 +169,7 @@ func showWorker(s *session.Session, j *store.Job, from int) {
 	if !ok {
 		return
 	}
-	s.ExtendArray(from, 6)
+	s.Out.ExtendArray(from, 6)
 	for _, text := range [...]string{"worker-name", name, "worker-addr", addr, "delivered-at"} {
 		s.Reply.BulkString(text)
 	}

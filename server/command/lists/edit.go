@@ -3,10 +3,11 @@ package lists
 import (
 	"math"
 
-	"github.com/disqo/disqo/server/arg"
 	"github.com/disqo/disqo/server/command/newjob"
 	"github.com/disqo/disqo/server/command/reply"
-	"github.com/disqo/disqo/server/fault"
+	"github.com/disqo/disqo/server/internal/arg"
+	"github.com/disqo/disqo/server/internal/fault"
+	"github.com/disqo/disqo/server/node/admission"
 	"github.com/disqo/disqo/server/node/queueing"
 	"github.com/disqo/disqo/server/session"
 	"github.com/disqo/disqo/store"
@@ -19,18 +20,34 @@ const (
 	errIndex fault.Reply = "ERR index out of range"
 )
 
-// newElement returns the push of an element to a list. If there is no space for it, it replies with an error.
+// newElement returns the push of an element to a list. If it is too large, it replies with an error.
 func newElement(s *session.Session, list, body []byte) (p *queueing.Push, ok bool) {
 	p = &queueing.Push{Bodies: [][]byte{body}}
 	newjob.DescribeElements(&p.Spec, s.Node, list, store.Right)
 	err := newjob.CheckSize(body, s.Config.Get())
-	if err == nil {
-		err = s.CheckMemoryFor(p)
-	}
 	if err != nil {
 		s.RefuseList(err)
 	}
 	return p, err == nil
+}
+
+// admit returns why the node has no memory for an element that takes the place of so many bytes. EXEC has asked for all its commands.
+func admit(s *session.Session, p *queueing.Push, freed int64) error {
+	if s.InExec {
+		return nil
+	}
+	growth := store.ElementCost(len(p.Bodies[0])) - freed
+	p.Replaces = growth <= 0
+	return s.Node.Admission.Admit(p.Queue, growth, admission.ClassOf(&p.Spec))
+}
+
+// costAt returns the memory of the element at a position.
+func costAt(s *session.Session, list []byte, at int) (bytes int64) {
+	s.Node.Queues.List(list, store.Left, at, 1, func(j *store.Job) bool {
+		bytes = store.ElementCost(len(j.Body))
+		return true
+	})
+	return bytes
 }
 
 // LINSERT list BEFORE|AFTER pivot element
@@ -44,6 +61,10 @@ func LInsert(s *session.Session, args [][]byte) {
 	}
 	p, ok := newElement(s, args[1], args[4])
 	if !ok {
+		return
+	}
+	if err := admit(s, p, 0); err != nil {
+		s.RefuseList(err)
 		return
 	}
 	withList(s, args, true, func() {
@@ -88,6 +109,9 @@ func LSet(s *session.Session, args [][]byte) {
 			s.Fail(errIndex)
 		default:
 			s.AddElements(p, func() (waiting int, err error) {
+				if err := admit(s, p, costAt(s, args[1], int(at))); err != nil {
+					return 0, err
+				}
 				if waiting, err = s.Node.Queues.Set(p, int(at)); err == nil {
 					s.Reply.Status("OK")
 				}

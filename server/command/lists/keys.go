@@ -1,11 +1,11 @@
 package lists
 
 import (
-	"github.com/disqo/disqo/server/arg"
 	"github.com/disqo/disqo/server/command/reply"
 	"github.com/disqo/disqo/server/command/scan"
-	"github.com/disqo/disqo/server/fault"
-	"github.com/disqo/disqo/server/glob"
+	"github.com/disqo/disqo/server/internal/arg"
+	"github.com/disqo/disqo/server/internal/fault"
+	"github.com/disqo/disqo/server/internal/glob"
 	"github.com/disqo/disqo/server/resp"
 	"github.com/disqo/disqo/server/session"
 )
@@ -65,10 +65,10 @@ func Flush(all bool) func(*session.Session, [][]byte) {
 			var lists [][]byte
 			prefix := ""
 			if !all {
-				prefix = string(s.FullName(nil))
+				prefix = string(s.Access.FullName(nil))
 			}
 			s.Node.Shards.ListsWith([]string{prefix}, func(full string) bool {
-				if _, own := s.InDatabase(full); own || all {
+				if _, own := s.Access.InDatabase(full); own || all {
 					lists = append(lists, []byte(full))
 				}
 				return true
@@ -103,9 +103,9 @@ func typeOf(s *session.Session, full []byte) string {
 
 // DBSIZE. For a tenant, it counts only its own lists.
 func DBSize(s *session.Session, _ [][]byte) {
-	n, u := int64(s.ListsInDatabase()), s.User()
+	n, u := int64(s.Access.ListsInDatabase()), s.Access.User()
 	s.EachOtherList(func(full string) bool {
-		if _, own := s.InDatabase(full); own && u.Counts(full) {
+		if _, own := s.Access.InDatabase(full); own && u.Counts(full) {
 			n++
 		}
 		return true
@@ -115,11 +115,11 @@ func DBSize(s *session.Session, _ [][]byte) {
 
 // KEYS pattern. It shows the lists that the user may access.
 func Keys(s *session.Session, args [][]byte) {
-	filter, u := scan.Filter{Pattern: glob.Simplify(string(args[1]))}, s.User()
+	filter, u := scan.Filter{Pattern: glob.Simplify(string(args[1]))}, s.Access.User()
 	from := len(s.Reply.B)
 	n, err := reply.Whole(s, "use SCAN", func(more func() bool) {
 		eachList(s, SelectForKeys(s, args).Prefixes, func(full string) bool {
-			name, own := s.InDatabase(full)
+			name, own := s.Access.InDatabase(full)
 			if !own || !u.Queue(full) || !filter.Matches(name) {
 				return true
 			}
@@ -134,18 +134,18 @@ func Keys(s *session.Session, args [][]byte) {
 	reply.InsertHead(s, from, func(head *resp.Reply) { head.Array(n) })
 }
 
-// SelectForDBSize is session.Command.Selects for DBSIZE. A user without any queue counts them all.
+// SelectForDBSize returns the names that DBSIZE must ask the other nodes for. A user without any queue counts them all.
 func SelectForDBSize(s *session.Session, _ [][]byte) session.Selection {
-	if s.User().Tenant() {
-		return session.Selection{Prefixes: s.Prefixes("")}
+	if s.Access.User().Tenant() {
+		return session.Selection{Prefixes: s.Access.Prefixes("")}
 	}
-	return session.Selection{Prefixes: []string{string(s.FullName(nil))}}
+	return session.Selection{Prefixes: []string{string(s.Access.FullName(nil))}}
 }
 
 // prefixMax limits what other nodes are sent of the pattern of KEYS, in bytes.
 const prefixMax = 256
 
-// SelectForKeys is session.Command.Selects for KEYS.
+// SelectForKeys returns the names that KEYS must ask the other nodes for: those with the literal prefix of its pattern.
 func SelectForKeys(s *session.Session, args [][]byte) session.Selection {
-	return session.Selection{Prefixes: s.Prefixes(glob.Prefix(string(args[1][:min(len(args[1]), prefixMax)])))}
+	return session.Selection{Prefixes: s.Access.Prefixes(glob.Prefix(string(args[1][:min(len(args[1]), prefixMax)])))}
 }

@@ -4,13 +4,13 @@ import (
 	"math"
 	"slices"
 
-	"github.com/disqo/disqo/server/arg"
 	"github.com/disqo/disqo/server/command/newjob"
 	"github.com/disqo/disqo/server/command/reply"
-	"github.com/disqo/disqo/server/fault"
+	"github.com/disqo/disqo/server/internal/arg"
+	"github.com/disqo/disqo/server/internal/fault"
 	"github.com/disqo/disqo/server/node"
 	"github.com/disqo/disqo/server/node/queueing"
-	"github.com/disqo/disqo/server/node/survey"
+	"github.com/disqo/disqo/server/node/queuequery"
 	"github.com/disqo/disqo/server/session"
 	"github.com/disqo/disqo/store"
 )
@@ -41,7 +41,7 @@ func Push(side store.Side, existing bool) func(*session.Session, [][]byte) {
 	}
 }
 
-// withList is Session.Atomically for the list args[1]. If that is a sorted set, the reply is an error.
+// withList runs do while no other client can change the list args[1]. If that is a sorted set, the reply is an error.
 func withList(s *session.Session, args [][]byte, writes bool, do func()) {
 	s.Atomically(args[1:2], writes, func() {
 		if s.Node.Shards.IsSortedSet(args[1]) {
@@ -52,9 +52,18 @@ func withList(s *session.Session, args [][]byte, writes bool, do func()) {
 	})
 }
 
+// readList is withList for a read whose result depends on all jobs of a queue.
+func readList(s *session.Session, args [][]byte, do func()) {
+	if err := s.CheckQueryComplete(args[1]); err != nil {
+		s.RefuseList(err)
+		return
+	}
+	withList(s, args, false, do)
+}
+
 // LLEN list
 func LLen(s *session.Session, args [][]byte) {
-	withList(s, args, false, func() { s.Reply.Int(int64(s.ListLen(args[1]))) })
+	readList(s, args, func() { s.Reply.Int(int64(s.ListLen(args[1]))) })
 }
 
 // LRANGE list start stop. It measures the reply first, so a refusal copies nothing.
@@ -63,25 +72,25 @@ func LRange(s *session.Session, args [][]byte) {
 	if !ok {
 		return
 	}
-	withList(s, args, false, func() {
-		found := s.Surveyed(ReadOfLRange, args)
-		from, n := survey.Within(first, last, s.Node.Shards.QueueLen(args[1]))
+	readList(s, args, func() {
+		found := s.QueryResult(ReadOfLRange, args)
+		from, n := queuequery.Within(first, last, s.Node.Shards.QueueLen(args[1]))
 		if found != nil {
 			n = len(found.Bodies)
 		}
-		limit, size := s.ReplyLimit(), n*emptyElement
+		limit, size := s.Out.RangeLimit(), n*emptyElement
 		if size <= limit {
 			eachElement(s, found, args[1], from, n, func(body []byte) bool {
 				size += len(body) + digits(len(body)) - 1
 				return size <= limit
 			})
 		}
-		surveyTooLarge := found != nil && found.TooLarge
-		if size > limit || surveyTooLarge {
+		queryTooLarge := found != nil && found.TooLarge
+		if size > limit || queryTooLarge {
 			s.RefuseList(reply.TooLarge(s, "ask for fewer elements"))
 			return
 		}
-		if err := s.ReserveReply(size + len("*\r\n") + digits(n)); err != nil {
+		if err := s.Out.MakeRoomForRange(size+len("*\r\n")+digits(n), s.InExec); err != nil {
 			s.RefuseList(err)
 			return
 		}
@@ -93,8 +102,8 @@ func LRange(s *session.Session, args [][]byte) {
 	})
 }
 
-// eachElement calls yield with the elements that a survey has found, or else with n elements of a list, until yield returns false.
-func eachElement(s *session.Session, found *survey.ReadResult, list []byte, from, n int, yield func(body []byte) bool) {
+// eachElement calls yield with the elements that a queue query has found, or else with n elements of a list, until yield returns false.
+func eachElement(s *session.Session, found *queuequery.ReadResult, list []byte, from, n int, yield func(body []byte) bool) {
 	if found != nil {
 		slices.Values(found.Bodies)(yield)
 		return
@@ -102,18 +111,18 @@ func eachElement(s *session.Session, found *survey.ReadResult, list []byte, from
 	s.Node.Queues.List(list, store.Left, from, n, func(j *store.Job) bool { return yield(j.Body) })
 }
 
-func ReadOfLRange(args [][]byte) []survey.Read { return readOfRange(args[1], args[2], args[3]) }
+func ReadOfLRange(args [][]byte) []queuequery.Read { return readOfRange(args[1], args[2], args[3]) }
 
-func ReadOfLIndex(args [][]byte) []survey.Read { return readOfRange(args[1], args[2], args[2]) }
+func ReadOfLIndex(args [][]byte) []queuequery.Read { return readOfRange(args[1], args[2], args[2]) }
 
 // readOfRange reads the elements between two positions. If one is invalid, only the length matters.
-func readOfRange(list, start, stop []byte) []survey.Read {
+func readOfRange(list, start, stop []byte) []queuequery.Read {
 	first, validFirst := arg.StrictInt(start)
 	last, validLast := arg.StrictInt(stop)
 	if !validFirst || !validLast {
-		return []survey.Read{{Queue: string(list)}}
+		return []queuequery.Read{{Queue: string(list)}}
 	}
-	return []survey.Read{{Queue: string(list), Kind: survey.ReadRange, First: first, Last: last}}
+	return []queuequery.Read{{Queue: string(list), Kind: queuequery.ReadRange, First: first, Last: last}}
 }
 
 // emptyElement is the size of an element without bytes in a reply.
@@ -154,7 +163,7 @@ func replyElement(s *session.Session, args [][]byte) {
 		}
 		return
 	}
-	if found := s.Surveyed(ReadOfLIndex, args); found != nil {
+	if found := s.QueryResult(ReadOfLIndex, args); found != nil {
 		if len(found.Bodies) == 0 {
 			s.Reply.Null()
 		} else {
@@ -190,17 +199,20 @@ func parseLPos(args [][]byte) (rank, count, longest int64, err error) {
 		var refusal fault.Reply
 		switch {
 		case arg.Is(args[i], "RANK"):
-			if rank = n; ok && n == 0 {
+			rank = n
+			if ok && n == 0 {
 				refusal = "ERR RANK can't be zero: use 1 to start from the first match, 2 from the second ... or use negative to start from the end of the list"
 			} else if n == math.MinInt64 {
 				refusal = "ERR value is out of range, value must between -9223372036854775807 and 9223372036854775807"
 			}
 		case arg.Is(args[i], "COUNT"):
-			if count = n; !ok || n < 0 {
+			count = n
+			if !ok || n < 0 {
 				refusal, ok = "ERR COUNT can't be negative", true
 			}
 		case arg.Is(args[i], "MAXLEN"):
-			if longest = n; !ok || n < 0 {
+			longest = n
+			if !ok || n < 0 {
 				refusal, ok = "ERR MAXLEN can't be negative", true
 			}
 		default:
@@ -219,13 +231,13 @@ func parseLPos(args [][]byte) (rank, count, longest int64, err error) {
 	return rank, count, longest, nil
 }
 
-func ReadOfLPos(args [][]byte) []survey.Read {
+func ReadOfLPos(args [][]byte) []queuequery.Read {
 	rank, count, longest, err := parseLPos(args)
 	if err != nil {
 		return nil
 	}
 	count = wantedPositions(count, math.MaxInt32)
-	return []survey.Read{{Queue: string(args[1]), Kind: survey.ReadPositions, Body: string(args[2]), Rank: rank, Count: count, MaxLen: longest}}
+	return []queuequery.Read{{Queue: string(args[1]), Kind: queuequery.ReadPositions, Body: string(args[2]), Rank: rank, Count: count, MaxLen: longest}}
 }
 
 // LPOS list element [RANK n] [COUNT n] [MAXLEN n]
@@ -235,10 +247,10 @@ func LPos(s *session.Session, args [][]byte) {
 		s.Fail(err)
 		return
 	}
-	most := int64(s.ReplyLimit() / positionBytes)
+	most := int64(s.Out.ReplyLimit() / positionBytes)
 	withList(s, args, false, func() {
-		if surveyed := s.Surveyed(ReadOfLPos, args); surveyed != nil {
-			replyPositions(s, surveyed.Positions, count, most)
+		if queried := s.QueryResult(ReadOfLPos, args); queried != nil {
+			replyPositions(s, queried.Positions, count, most)
 		} else {
 			replyPositions(s, positions(s.Node, args[1], args[2], rank, wantedPositions(count, most+1), longest), count, most)
 		}
@@ -326,12 +338,36 @@ func LTrim(s *session.Session, args [][]byte) {
 	}
 	withList(s, args, true, func() {
 		length := s.Node.Shards.QueueLen(args[1])
-		from, n := survey.Within(first, last, length)
+		from, n := queuequery.Within(first, last, length)
 		s.Node.Queues.Touch(args[1]) // as in Redis, even if nothing is removed
 		if err := s.Node.Queues.Trim(args[1], from, length-from-n); err != nil {
 			s.RefuseList(err)
 			return
 		}
 		s.Reply.Status("OK")
+	})
+}
+
+// QFILLEDBY list LPUSH|RPUSH|UNKNOWN. Redis has no such command: it says which end of a copied list is the oldest.
+func FilledBy(s *session.Session, args [][]byte) {
+	var side store.Side
+	switch {
+	case arg.Is(args[2], "LPUSH"):
+		side = store.Left
+	case arg.Is(args[2], "RPUSH"):
+		side = store.Right
+	case !arg.Is(args[2], "UNKNOWN"):
+		s.Fail(fault.ErrSyntax)
+		return
+	}
+	withList(s, args, true, func() {
+		switch exists, err := s.Node.Queues.SetFilledBy(args[1], side); {
+		case err != nil:
+			s.RefuseList(err)
+		case exists:
+			s.Reply.Int(1)
+		default:
+			s.Reply.Int(0)
+		}
 	})
 }

@@ -4,9 +4,9 @@ import (
 	"math"
 	"slices"
 
-	"github.com/disqo/disqo/server/arg"
 	"github.com/disqo/disqo/server/config"
-	"github.com/disqo/disqo/server/fault"
+	"github.com/disqo/disqo/server/internal/arg"
+	"github.com/disqo/disqo/server/internal/fault"
 	"github.com/disqo/disqo/server/session"
 	"github.com/disqo/disqo/store"
 )
@@ -59,7 +59,8 @@ func PopMembers(side store.Side) func(*session.Session, [][]byte) {
 		if len(args) > 3 {
 			err = fault.ErrSyntax
 		} else if len(args) == 3 {
-			if p.Count, err = parseCount(args[2]); s.Reply.Proto == 3 {
+			p.Count, err = parseCount(args[2])
+			if s.Reply.Proto == 3 {
 				p.Shape = session.Elements
 			}
 		}
@@ -84,8 +85,8 @@ func take(s *session.Session, p *session.Pop) {
 // longestSource is the highest value of max-queue-name.
 const longestSource = math.MaxUint16
 
-// validSources is validNames for lists that only lose elements. Their names may exceed max-queue-name: such a list is
-// empty, or it was filled before the limit was lowered.
+// validSources checks the names of lists that only lose elements. Their names may exceed max-queue-name: such a list is empty, or
+// it was filled before the limit was lowered.
 func validSources(s *session.Session, lists [][]byte) bool {
 	i := slices.IndexFunc(lists, func(name []byte) bool { return len(name) > longestSource })
 	return i < 0 || validNames(s, lists[i:])
@@ -140,7 +141,8 @@ func BZMPop(s *session.Session, args [][]byte) { blockingPopMany(s, args, parseS
 
 func blockingPopMany(s *session.Session, args [][]byte, side func([]byte) store.Side) {
 	p, err := parsePopMany(args, 2, side)
-	if p.Blocks = true; err == nil {
+	p.Blocks = true
+	if err == nil {
 		p.Timeout, err = parseSeconds(args[1])
 	}
 	if err != nil {
@@ -157,7 +159,8 @@ func parsePopMany(args [][]byte, at int, side func([]byte) store.Side) (p sessio
 		return p, err
 	}
 	rest := args[at+1+len(p.Queues):]
-	if p.Side = side(rest[0]); p.Side == 0 {
+	p.Side = side(rest[0])
+	if p.Side == 0 {
 		return p, fault.ErrSyntax
 	}
 	for rest, counted := rest[1:], false; len(rest) > 0; rest, counted = rest[2:], true {
@@ -244,7 +247,7 @@ func parseSide(b []byte) store.Side {
 	return 0
 }
 
-// parseSetSide is parseSide for MIN and MAX.
+// parseSetSide parses MIN or MAX. It returns 0 for any other word.
 func parseSetSide(b []byte) store.Side {
 	switch {
 	case arg.Is(b, "MIN"):

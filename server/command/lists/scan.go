@@ -29,8 +29,8 @@ func parseScan(args [][]byte) (*scanning, error) {
 
 // shows reports whether the client may and wants to see a list.
 func (a *scanning) shows(s *session.Session, full string) bool {
-	name, own := s.InDatabase(full)
-	return own && s.User().Queue(full) && a.filter.Matches(name)
+	name, own := s.Access.InDatabase(full)
+	return own && s.Access.User().Queue(full) && a.filter.Matches(name)
 }
 
 func (a *scanning) page(s *session.Session) session.Selection {
@@ -38,7 +38,8 @@ func (a *scanning) page(s *session.Session) session.Selection {
 	return s.Node.Shards.PageFrom(a.Cursor, steps, count, func(full string) bool { return a.shows(s, full) })
 }
 
-// SelectForScan is session.Command.Selects for SCAN. Wrong arguments select nothing, and Scan refuses them.
+// SelectForScan returns the page of names that SCAN must ask the other nodes for. Wrong arguments select nothing, and Scan refuses
+// them.
 func SelectForScan(s *session.Session, args [][]byte) session.Selection {
 	if a, err := parseScan(args); err == nil {
 		return a.page(s)
@@ -56,7 +57,7 @@ type scanned struct {
 func (a *scanning) listsIn(s *session.Session, page session.Selection) (found []scanned) {
 	add := func(full string) {
 		if at := store.QueuePosition(full); page.From <= at && at < page.To && a.shows(s, full) {
-			found = append(found, scanned{s.ShownName(full), at})
+			found = append(found, scanned{s.Access.ShownName(full), at})
 		}
 	}
 	s.Node.Shards.Selected(page, add)
@@ -64,7 +65,7 @@ func (a *scanning) listsIn(s *session.Session, page session.Selection) (found []
 		add(full)
 	}
 	if a.filter.Type != nil {
-		found = slices.DeleteFunc(found, func(key scanned) bool { return typeOf(s, s.FullName([]byte(key.name))) != *a.filter.Type })
+		found = slices.DeleteFunc(found, func(key scanned) bool { return typeOf(s, s.Access.FullName([]byte(key.name))) != *a.filter.Type })
 	}
 	slices.SortFunc(found, func(a, b scanned) int { return cmp.Compare(a.position, b.position) })
 	return found

@@ -24,7 +24,8 @@ func applyDefaults(spec *store.Spec, a *wire.Attributes, set given, r *store.Rul
 		d := &r.Defaults
 		spec.TTL = cmp.Or(spec.TTL, d.TTL)
 		if !set.retry && d.HasRetry {
-			if spec.Retry, set.retry = d.Retry, true; d.Retry == 0 {
+			spec.Retry, set.retry = d.Retry, true
+			if d.Retry == 0 {
 				spec.Repl = cmp.Or(spec.Repl, 1)
 			}
 		}
@@ -66,8 +67,8 @@ func DescribeTracked(spec *store.Spec, a *wire.Attributes, n *node.Node) {
 	spec.Side, spec.Tracked, spec.TTL = store.Tail, true, spec.TTL+min(spec.Delay, store.Forever-spec.TTL)
 }
 
-// DescribeMembers is DescribeElements for a sorted set. The defaults of QSET are for deliveries and lifetimes of jobs, which members do
-// not have. The spec refers to a afterwards.
+// DescribeMembers fills an empty spec with what all new members of a sorted set have in common. The defaults of QSET are for
+// deliveries and lifetimes of jobs, which members do not have. The spec refers to a afterwards.
 func DescribeMembers(spec *store.Spec, a *wire.Attributes, set []byte) {
 	*a = wire.Attributes{Priority: wire.DefaultPriority}
 	spec.Queue, spec.Side, spec.TTL, spec.Retry, spec.Attributes = set, store.Tail, store.Forever, defaultRetry, a

@@ -5,9 +5,9 @@ import (
 	"fmt"
 	"math"
 
-	"github.com/disqo/disqo/server/arg"
 	"github.com/disqo/disqo/server/config"
-	"github.com/disqo/disqo/server/fault"
+	"github.com/disqo/disqo/server/internal/arg"
+	"github.com/disqo/disqo/server/internal/fault"
 	"github.com/disqo/disqo/store"
 	"github.com/disqo/disqo/store/unique"
 	"github.com/disqo/disqo/store/wire"
@@ -42,7 +42,8 @@ func (req *Request) Parse(args [][]byte, attributes *wire.Attributes, cfg *confi
 			spec.FollowUp = true
 			continue
 		}
-		if i++; i == len(args) {
+		i++
+		if i == len(args) {
 			return addJobUsageError(args, i-1)
 		}
 		var n int64
@@ -72,7 +73,8 @@ func (req *Request) Parse(args [][]byte, attributes *wire.Attributes, cfg *confi
 			n, err = arg.InRange(args[i], 0, math.MaxUint16, "ERR MAXTRIES must be between 0 and 65535; 0 is no limit", "")
 			attributes.MaxTries, set.maxTries = uint16(n), true
 		case arg.Is(word, "UNIQUE"):
-			if spec.Unique = args[i]; len(spec.Unique) == 0 || len(spec.Unique) > unique.MaxKey {
+			spec.Unique = args[i]
+			if len(spec.Unique) == 0 || len(spec.Unique) > unique.MaxKey {
 				err = errUnique
 			}
 		case arg.Is(word, "FOR"):
@@ -82,11 +84,13 @@ func (req *Request) Parse(args [][]byte, attributes *wire.Attributes, cfg *confi
 			n, err = arg.InRange(args[i], 0, arg.MaxSeconds, "ERR KEEP must be a number of seconds; 0 does not keep the job", "KEEP")
 			attributes.Keep, set.keep = uint32(n), true
 		case arg.Is(word, "GROUP"):
-			if attributes.Group = args[i]; len(args[i]) == 0 || len(args[i]) > wire.MaxGroup {
+			attributes.Group = args[i]
+			if len(args[i]) == 0 || len(args[i]) > wire.MaxGroup {
 				err = errGroup
 			}
 		case arg.Is(word, "BACKOFF"):
-			if i++; i == len(args) {
+			i++
+			if i == len(args) {
 				return addJobUsageError(args, i-2)
 			}
 			attributes.BackoffFirst, attributes.BackoffMax, err = parseBackoff(args[i-1], args[i])

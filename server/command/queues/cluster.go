@@ -4,8 +4,9 @@ import (
 	"cmp"
 	"slices"
 
-	"github.com/disqo/disqo/server/command/inquiry"
+	"github.com/disqo/disqo/server/command/fanout"
 	"github.com/disqo/disqo/server/command/scan"
+	"github.com/disqo/disqo/server/internal/arg"
 	"github.com/disqo/disqo/server/node/search"
 	"github.com/disqo/disqo/server/session"
 	"github.com/disqo/disqo/store"
@@ -32,18 +33,28 @@ type peekedJob struct {
 }
 
 // qPeekCluster is QPEEK queue count CLUSTER. Each node shows its first jobs at once, because consumers may take them any moment.
-func qPeekCluster(s *session.Session, queue []byte, count int, newest bool) error {
-	q, err := s.Inquire()
+// With inTally, it also finds the jobs that are in transit.
+func qPeekCluster(s *session.Session, queue []byte, count int, newest, inTally bool) error {
+	q, err := s.BeginFanOut()
 	if err != nil {
 		return err
 	}
-	size := min(max(peekBytes/s.Node.Peers.Size(), peekBytesOfOne.least), peekBytesOfOne.most, s.ReplyLimit())
-	jobs, err := peekAtAll(q, queue, peeking{int32(count), newest, int32(size)})
+	size := min(max(peekBytes/s.Node.Peers.Size(), peekBytesOfOne.least), peekBytesOfOne.most, s.Out.ReplyLimit())
+	var jobs []peekedJob
+	peek := func() (err error) {
+		jobs, err = peekAtAll(q, queue, peeking{int32(count), newest, int32(size)})
+		return err
+	}
+	if inTally {
+		_, err = tallyQueue(s, q, queue, false, peek)
+	} else {
+		err = peek()
+	}
 	if err != nil {
 		return err
 	}
 	var replies [][]byte
-	space, seen := s.ReplyLimit(), map[jobid.ID]bool{}
+	space, seen := s.Out.ReplyLimit(), map[jobid.ID]bool{}
 	for _, j := range jobs {
 		if !seen[j.ID] { // two nodes may have it for a moment
 			replies, space, seen[j.ID] = append(replies, j.reply), space-len(j.reply), true
@@ -54,8 +65,8 @@ func qPeekCluster(s *session.Session, queue []byte, count int, newest bool) erro
 	}
 	from := len(s.Reply.B)
 	s.Reply.Array(len(replies))
-	if err := inquiry.AddReplies(s, replies); err != nil {
-		s.Reply.B = s.Reply.B[:from]
+	if err := fanout.AddReplies(s, replies); err != nil {
+		s.Out.Truncate(from)
 		return err
 	}
 	q.MarkIncomplete(from)
@@ -63,13 +74,13 @@ func qPeekCluster(s *session.Session, queue []byte, count int, newest bool) erro
 }
 
 // peekAtAll returns the jobs that the nodes show, in the order of the reply.
-func peekAtAll(q *session.Inquiry, queue []byte, how peeking) (jobs []peekedJob, err error) {
-	answers, err := q.AskAll("peek-jobs", queue, inquiry.Pack(how))
+func peekAtAll(q *session.FanOut, queue []byte, how peeking) (jobs []peekedJob, err error) {
+	answers, err := q.AskAll("peek-jobs", queue, fanout.Pack(how))
 	if err != nil {
 		return nil, err
 	}
 	for _, a := range answers {
-		places, replies, err := inquiry.ReadRecords[store.Place](a, 1, 0)
+		places, replies, err := fanout.ReadRecords[store.Place](a, 1, 0)
 		if err != nil {
 			return nil, err
 		}
@@ -88,7 +99,7 @@ func peekAtAll(q *session.Inquiry, queue []byte, how peeking) (jobs []peekedJob,
 
 // PeekJobs is the part "peek-jobs queue peeking". The records are places, and each text is a job as QPEEK shows it.
 func PeekJobs(s *session.Session, args [][]byte) {
-	how, err := inquiry.Unpack[peeking](args[2], 1)
+	how, err := fanout.Unpack[peeking](args[2], 1)
 	if err != nil {
 		s.Fail(err)
 		return
@@ -97,48 +108,55 @@ func PeekJobs(s *session.Session, args [][]byte) {
 	var replies [][]byte
 	space := min(int(how[0].Bytes), peekBytesOfOne.most)
 	s.Node.Shards.Peek(args[1], int(how[0].Count), how[0].Newest, func(j *store.Job) bool {
-		reply := inquiry.Written(s, func() { writePeeked(s, j) })
+		reply := fanout.Written(s, func() { writePeeked(s, j) })
 		place := j.Place()
 		if isMember(j) { // the leader has all members, so their order here is final
-			if place.Priority, place.Created = 0, int64(len(places)); how[0].Newest {
+			place.Priority, place.Created = 0, int64(len(places))
+			if how[0].Newest {
 				place.Created = -place.Created
 			}
 		}
 		places, replies, space = append(places, place), append(replies, reply), space-len(reply)
 		return space > 0
 	})
-	inquiry.ReplyRecords(s, places, replies...)
+	fanout.ReplyRecords(s, places, replies...)
 }
 
 // queueShare is the record of a node about a queue. Its text is the full name.
 type queueShare struct{ Len, Rate int64 }
 
-// FindQueues is the part "find-queues scan.Step". After the names comes the position to go on from.
+// FindQueues is the part "find-queues scan.Step [onlyLive]". After the names comes the position to go on from.
 func FindQueues(s *session.Session, args [][]byte) {
-	step, err := inquiry.Unpack[scan.Step](args[1], 1)
+	step, err := fanout.Unpack[scan.Step](args[1], 1)
 	if err != nil {
 		s.Fail(err)
 		return
 	}
 	found, next := s.Node.Searcher.FindQueueShares(step[0].From, step[0].BatchSize(), scan.VisibleTo(s))
+	if fanout.IsSet(args, 2) {
+		found = slices.DeleteFunc(found, func(q search.QueueShare) bool {
+			st, _ := s.Node.Shards.AnyQueueStat([]byte(q.Name))
+			return !st.Live && st.Inherited.Queued == 0
+		})
+	}
 	shares, texts := make([]queueShare, len(found)), make([][]byte, len(found))
 	for i, q := range found {
 		shares[i], texts[i] = queueShare{int64(q.Len), int64(q.Rate)}, []byte(q.Name)
 	}
-	inquiry.ReplyRecords(s, shares, append(texts, inquiry.Pack(next))...)
+	fanout.ReplyRecords(s, shares, append(texts, fanout.Pack(next))...)
 }
 
 // nextQueues returns the queues of the cluster from one position to just before next, in order, with the sums of all nodes. Each node
-// names about limit queues.
-func nextQueues(q *session.Inquiry, from uint64, limit int) (queues []search.QueueShare, next uint64, err error) {
-	answers, err := q.AskAll("find-queues", inquiry.Pack(scan.Step{From: from, Limit: uint32(limit)}))
+// names about limit queues. onlyLive leaves out those that QSCAN does not show at a single node, where no job has been queued.
+func nextQueues(q *session.FanOut, from uint64, limit int, onlyLive bool) (queues []search.QueueShare, next uint64, err error) {
+	answers, err := q.AskAll("find-queues", fanout.Pack(scan.Step{From: from, Limit: uint32(limit)}), fanout.Pack(onlyLive))
 	if err != nil {
 		return nil, 0, err
 	}
 	next = search.EndPosition
 	places := map[string]int{}
 	for _, a := range answers {
-		shares, texts, err := inquiry.ReadRecords[queueShare](a, 1, 1)
+		shares, texts, err := fanout.ReadRecords[queueShare](a, 1, 1)
 		if err == nil {
 			next, err = scan.EarlierEnd(from, next, texts[len(shares)])
 		}
@@ -159,18 +177,39 @@ func nextQueues(q *session.Inquiry, from uint64, limit int) (queues []search.Que
 	return queues, next, nil
 }
 
-// qScanCluster is QSCAN ... CLUSTER.
-func qScanCluster(s *session.Session, a *scan.Options, wanted func(length, rate int) bool) {
-	limit := 0
-	scan.Cluster(s, a, search.EndPosition, func(p *scan.Page, from uint64) (uint64, error) {
-		limit = min(max(p.Missing, 4*limit), inquiry.Batch) // another step means that few queues are wanted
-		queues, next, err := nextQueues(p.Inquiry, from, limit)
+// settledQueues is nextQueues for a scan that selects by length. A job in transit is in no queue, so it lets such jobs arrive, and asks
+// again until two rounds select the same queues.
+func settledQueues(q *session.FanOut, from uint64, limit int, wanted func(length, rate int) bool) ([]search.QueueShare, uint64, error) {
+	alike := func(a, b search.QueueShare) bool {
+		return a.Name == b.Name && wanted(a.Len, a.Rate) == wanted(b.Len, b.Rate)
+	}
+	queues, next, err := nextQueues(q, from, limit, true)
+	for rounds, settled := 1, false; err == nil && !settled && rounds < tallyRounds; rounds++ {
+		before := queues
+		q.Flush()
+		queues, next, err = nextQueues(q, from, limit, true)
+		settled = slices.EqualFunc(before, queues, alike)
+	}
+	return queues, next, err
+}
+
+// qScanCluster is QSCAN for all nodes. byLength says that wanted depends on the length.
+func qScanCluster(s *session.Session, a *scan.Options, wanted func(length, rate int) bool, byLength bool) {
+	limit, unified := 0, a.Scope == arg.ScopeUnified
+	scan.Cluster(s, a, search.EndPosition, func(p *scan.Page, from uint64) (next uint64, err error) {
+		limit = min(max(p.Missing, 4*limit), fanout.Batch) // another step means that few queues are wanted
+		var queues []search.QueueShare
+		if unified && byLength {
+			queues, next, err = settledQueues(p.FanOut, from, limit, wanted)
+		} else {
+			queues, next, err = nextQueues(p.FanOut, from, limit, unified)
+		}
 		for i, q := range queues {
 			if i > 0 && q.Position != queues[i-1].Position && p.Full() {
 				return q.Position, nil
 			}
 			if wanted(q.Len, q.Rate) {
-				s.Reply.BulkString(s.ShownName(q.Name))
+				s.Reply.BulkString(s.Access.ShownName(q.Name))
 				p.Add(1)
 			}
 		}

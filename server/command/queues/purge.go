@@ -1,20 +1,19 @@
 package queues
 
 import (
-	"github.com/disqo/disqo/server/arg"
-	"github.com/disqo/disqo/server/fault"
+	"github.com/disqo/disqo/server/internal/arg"
+	"github.com/disqo/disqo/server/internal/fault"
 	"github.com/disqo/disqo/server/session"
 	"github.com/disqo/disqo/store"
 )
 
-// QPURGE queue [STATE s]... [bcast]
+// QPURGE queue [STATE s]... [CLUSTER|LOCAL]
 func QPurge(s *session.Session, args [][]byte) {
 	var classes store.Classes
-	bcast := false
+	var named arg.Scope
 	for i := 2; i < len(args); i++ {
 		switch {
-		case arg.Is(args[i], "BCAST"):
-			bcast = true
+		case named.Take(args[i]):
 		case arg.Is(args[i], "STATE") && i+1 < len(args):
 			i++
 			c, ok := purgeable[arg.Lower(args[i])]
@@ -31,12 +30,19 @@ func QPurge(s *session.Session, args [][]byte) {
 	if classes == 0 {
 		classes = store.Purgeable
 	}
-	deleted, err := s.Node.Queues.Purge(args[1], classes, bcast, &s.Logged)
+	deleted, err := purge(s, args[1], classes, s.Scope(named))
 	if err != nil {
 		s.Fail(err)
 		return
 	}
 	s.Reply.Int(int64(deleted))
+}
+
+func purge(s *session.Session, name []byte, classes store.Classes, scope arg.Scope) (deleted int, err error) {
+	if scope == arg.ScopeUnified && s.MayFanOut() {
+		return purgeInCluster(s, name, classes)
+	}
+	return s.Node.Queues.Purge(name, classes, scope != arg.ScopeLocal, &s.Logged)
 }
 
 // purgeable maps the states in QPURGE to classes of jobs.

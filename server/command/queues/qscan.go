@@ -3,9 +3,9 @@ package queues
 import (
 	"slices"
 
-	"github.com/disqo/disqo/server/arg"
 	"github.com/disqo/disqo/server/command/scan"
-	"github.com/disqo/disqo/server/fault"
+	"github.com/disqo/disqo/server/internal/arg"
+	"github.com/disqo/disqo/server/internal/fault"
 	"github.com/disqo/disqo/server/session"
 	"github.com/disqo/disqo/store"
 )
@@ -16,15 +16,14 @@ func isUrgent(word []byte) bool { return arg.Is(word, "URGENT") }
 
 // qScanUrgent is QSCAN URGENT [CLUSTER]. Its only page has the queues that need attention, the most urgent first.
 func qScanUrgent(s *session.Session, args [][]byte) {
-	cluster := false
+	var named arg.Scope
 	for _, word := range args[1:] {
-		if arg.Is(word, "CLUSTER") {
-			cluster = true
-		} else if !isUrgent(word) {
+		if !named.Take(word) && !isUrgent(word) {
 			s.Fail(errUrgentAlone)
 			return
 		}
 	}
+	cluster := s.Scope(named) != arg.ScopeLocal
 	names, visible := s.Node.Stats.Overview(nil).Urgent, scan.VisibleTo(s)
 	if slices.ContainsFunc(names, func(name string) bool { return !visible(name) }) {
 		names = s.Node.Stats.Overview(visible).Urgent
@@ -34,7 +33,8 @@ func qScanUrgent(s *session.Session, args [][]byte) {
 			if _, isHere := s.Node.Shards.QueueStat([]byte(name)); !isHere && !cluster {
 				continue
 			}
-			if s.Reply.BulkString(s.ShownName(name)); !more() {
+			s.Reply.BulkString(s.Access.ShownName(name))
+			if !more() {
 				break
 			}
 		}
@@ -44,7 +44,7 @@ func qScanUrgent(s *session.Session, args [][]byte) {
 
 // QSCAN shows the queues that the user may access.
 //
-// QSCAN [cursor] [COUNT n] [BUSYLOOP] [MINLEN n] [MAXLEN n] [IMPORTRATE n] [URGENT] [CLUSTER]
+// QSCAN [cursor] [COUNT n] [BUSYLOOP] [MINLEN n] [MAXLEN n] [IMPORTRATE n] [URGENT] [CLUSTER|LOCAL]
 func QScan(s *session.Session, args [][]byte) {
 	if slices.ContainsFunc(args[1:], isUrgent) {
 		qScanUrgent(s, args)
@@ -81,8 +81,9 @@ func QScan(s *session.Session, args [][]byte) {
 		tooShort, tooLong := minLen >= 0 && int64(length) < minLen, maxLen >= 0 && int64(length) > maxLen
 		return !tooShort && !tooLong && int64(imported) >= rate
 	}
-	if a.Cluster {
-		qScanCluster(s, &a, wanted)
+	a.Scope = s.Scope(a.Scope)
+	if a.AsksAll() {
+		qScanCluster(s, &a, wanted, minLen > 0 || maxLen >= 0)
 		return
 	}
 	visible := scan.VisibleTo(s)
@@ -91,7 +92,7 @@ func QScan(s *session.Session, args [][]byte) {
 			if !visible(q.Name) || !wanted(q.Len, q.Rate) {
 				return true
 			}
-			s.Reply.BulkString(s.ShownName(q.Name))
+			s.Reply.BulkString(s.Access.ShownName(q.Name))
 			return more()
 		})
 	})

@@ -6,12 +6,12 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/disqo/disqo/server/arg"
+	"github.com/disqo/disqo/server/command/fanout"
 	"github.com/disqo/disqo/server/command/reply"
 	"github.com/disqo/disqo/server/config"
-	"github.com/disqo/disqo/server/fault"
-	"github.com/disqo/disqo/server/node/ask"
-	"github.com/disqo/disqo/server/rules"
+	"github.com/disqo/disqo/server/config/rules"
+	"github.com/disqo/disqo/server/internal/arg"
+	"github.com/disqo/disqo/server/internal/fault"
 	"github.com/disqo/disqo/server/session"
 )
 
@@ -39,7 +39,6 @@ func QSet(s *session.Session, args [][]byte) {
 		return
 	}
 	awaitPeers(s)
-	s.Log.Info("the settings of queues were changed", "pattern", pattern, "settings", strings.Join(options.Words(), " "), "client", s.Client.Addr)
 	s.WarnOfPatterns(pattern)
 	s.Reply.Status("OK")
 }
@@ -64,7 +63,6 @@ func QUnset(s *session.Session, args [][]byte) {
 	}
 	if existed {
 		awaitPeers(s)
-		s.Log.Info("the settings of queues were removed", "pattern", pattern, "client", s.Client.Addr)
 	}
 	s.Reply.Int(int64(reply.Bit(existed)))
 }
@@ -73,30 +71,25 @@ func QUnset(s *session.Session, args [][]byte) {
 func checkPattern(s *session.Session, pattern string) error {
 	stored, _ := s.Node.Rules.Book().Find(pattern)
 	if !mayReach(s, cmp.Or(stored, &rules.Setting{Pattern: pattern})) {
-		return fault.Reply(s.RefuseQueue(s.User(), "all queues of the pattern", []byte(pattern)))
+		return fault.Reply(s.Access.RefuseQueue(s.Access.User(), "all queues of the pattern", []byte(pattern)))
 	}
 	return rules.CheckPattern(pattern)
 }
 
 // mayReach reports whether the user may access all queues of a glob. A name is checked like any queue.
 func mayReach(s *session.Session, setting *rules.Setting) bool {
-	return !rules.IsGlob(setting.Pattern) || s.User().Glob(setting.Reach())
+	return !rules.IsGlob(setting.Pattern) || s.Access.User().Glob(setting.Reach())
 }
 
-// awaitPeers returns when the nodes that answer apply the settings that this one has sent. So the client may go on at any of them.
-// A silent node gets the whole table when it returns.
+// awaitPeers returns when the other nodes apply a change of the settings.
 func awaitPeers(s *session.Session) {
-	q, err := s.Inquire()
-	if err != nil {
-		return
+	if q, err := s.BeginFanOut(); err == nil {
+		fanout.AwaitSettings(s, q)
 	}
-	s.Node.Waits.DeadlineIn(ask.Wait).Poll(func() bool {
-		answers, _ := q.AskAll(SettledPart)
-		return !slices.ContainsFunc(answers, func(a session.Answer) bool { return string(a.Reply) == ":0\r\n" })
-	})
 }
 
-const SettledPart = "rules-settled"
+// SettledPart is the name of the part that RulesSettled runs.
+const SettledPart = fanout.SettledPart
 
 // RulesSettled is the part that says whether a node applies all settings that it knows.
 func RulesSettled(s *session.Session, _ [][]byte) {
@@ -113,10 +106,10 @@ func QGet(s *session.Session, args [][]byte) {
 	book := s.Node.Rules.Book()
 	switch len(args) {
 	case 1:
-		u := s.User()
-		patterns := slices.DeleteFunc(book.PatternsWith(s.Prefixes("")...), func(p string) bool {
+		u := s.Access.User()
+		patterns := slices.DeleteFunc(book.PatternsWith(s.Access.Prefixes("")...), func(p string) bool {
 			setting, _ := book.Find(p)
-			return !s.Sees(p) || !u.Queue(p) || !mayReach(s, setting)
+			return !s.Access.Sees(p) || !u.Queue(p) || !mayReach(s, setting)
 		})
 		s.Reply.Array(len(patterns))
 		for _, p := range patterns {
@@ -139,7 +132,7 @@ func writeSetting(s *session.Session, setting *rules.Setting) {
 	r := &s.Reply
 	r.Array(2 + 2*len(setting.Given) + 2*reply.Bit(setting.Node != ""))
 	r.BulkString("pattern")
-	r.BulkString(s.ShownName(setting.Pattern))
+	r.BulkString(s.Access.ShownName(setting.Pattern))
 	for _, o := range setting.Given {
 		r.BulkString(strings.ToLower(o.Name))
 		switch {
@@ -162,7 +155,7 @@ func writeSetting(s *session.Session, setting *rules.Setting) {
 
 const (
 	defaultGroups = 100
-	mostGroups    = 100_000
+	groupsMax     = 100_000
 )
 
 // QGROUPS queue [AFTER key] [COUNT n]
@@ -199,7 +192,7 @@ func parseQGroups(args [][]byte) (from string, count int, err error) {
 			from = string(args[i+1]) + "\x00"
 		case !last && arg.Is(args[i], "COUNT"):
 			var n int64
-			n, err = arg.InRange(args[i+1], 1, mostGroups, "ERR COUNT must be between 1 and 100000; go on with AFTER for more", "")
+			n, err = arg.InRange(args[i+1], 1, groupsMax, "ERR COUNT must be between 1 and 100000; go on with AFTER for more", "")
 			count = int(n)
 		default:
 			err = arg.UsageError(fault.ErrSyntax, "QGROUPS", args, i)

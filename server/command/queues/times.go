@@ -1,7 +1,8 @@
 package queues
 
 import (
-	"github.com/disqo/disqo/server/command/inquiry"
+	"github.com/disqo/disqo/server/command/fanout"
+	"github.com/disqo/disqo/server/internal/arg"
 	"github.com/disqo/disqo/server/session"
 	"github.com/disqo/disqo/store"
 )
@@ -15,14 +16,15 @@ const TimesPart = "queue-times"
 // RecentTimes is the part "queue-times queue".
 func RecentTimes(s *session.Session, args [][]byte) {
 	t, _ := s.Node.Shards.QueueTimes(args[1])
-	inquiry.ReplyRecords(s, []recentTimes{{t.Waiting.Recent, t.Running.Recent}})
+	fanout.ReplyRecords(s, []recentTimes{{t.Waiting.Recent, t.Running.Recent}})
 }
 
-// QTIMES queue [CLUSTER]
+// QTIMES queue [CLUSTER|LOCAL]
 func QTimes(s *session.Session, args [][]byte) {
-	q, err := s.InquireHere(), error(nil)
-	if len(args) > 2 {
-		if q, err = s.Inquire(); err != nil {
+	q, err := s.BeginLocalFanOut(), error(nil)
+	_, named := arg.CutScope(args)
+	if s.Scope(named) != arg.ScopeLocal {
+		if q, err = s.BeginFanOut(); err != nil {
 			s.Fail(err)
 			return
 		}
@@ -30,7 +32,7 @@ func QTimes(s *session.Session, args [][]byte) {
 	answers, _ := q.AskAll(TimesPart, args[1]) // a node that replies with an error adds no times
 	var waiting, running durations
 	for _, a := range answers {
-		times, _, err := inquiry.ReadRecords[recentTimes](a, 0, 0)
+		times, _, err := fanout.ReadRecords[recentTimes](a, 0, 0)
 		if err != nil {
 			s.Fail(err)
 			return
@@ -44,7 +46,11 @@ func QTimes(s *session.Session, args [][]byte) {
 	s.Reply.Array(2 * 2 * (1 + len(percentiles)))
 	waiting.write(s, "waiting")
 	running.write(s, "running")
-	q.MarkIncomplete(from)
+	if named == arg.ScopeCluster {
+		q.MarkIncomplete(from)
+	} else {
+		q.AddIncompleteField(from)
+	}
 }
 
 var percentiles = [...]struct {

@@ -4,14 +4,14 @@ import (
 	"math"
 	"time"
 
-	"github.com/disqo/disqo/server/command/inquiry"
+	"github.com/disqo/disqo/server/command/fanout"
 	"github.com/disqo/disqo/server/command/reply"
-	"github.com/disqo/disqo/server/fault"
+	"github.com/disqo/disqo/server/internal/fault"
 	"github.com/disqo/disqo/server/node/clock"
 	"github.com/disqo/disqo/server/session"
 )
 
-// The cursor of a scan of the cluster is a position, which means the same at all nodes; see node.PositionOf. In each step, all
+// The cursor of a scan of the cluster is a position, which means the same at all nodes; see search.PositionOf. In each step, all
 // nodes search from there, and say how far they have got. The step ends where the slowest one has.
 
 // Step is the record that asks for a step.
@@ -20,13 +20,13 @@ type Step struct {
 	Limit uint32
 }
 
-func (s Step) BatchSize() int { return int(min(max(s.Limit, 1), inquiry.Batch)) }
+func (s Step) BatchSize() int { return int(min(max(s.Limit, 1), fanout.Batch)) }
 
 // EarlierEnd returns the earlier of two ends of a step that began at from. The second one is the record of a node.
 func EarlierEnd(from, end uint64, record []byte) (uint64, error) {
-	other, err := inquiry.Unpack[uint64](record, 1)
+	other, err := fanout.Unpack[uint64](record, 1)
 	if err != nil || other[0] <= from {
-		return 0, inquiry.ErrBadRecords
+		return 0, fanout.ErrBadRecords
 	}
 	return min(end, other[0]), nil
 }
@@ -34,7 +34,7 @@ func EarlierEnd(from, end uint64, record []byte) (uint64, error) {
 // Page is the reply to a scan of the cluster while it is written.
 type Page struct {
 	S        *session.Session
-	Inquiry  *session.Inquiry
+	FanOut   *session.FanOut
 	busyloop bool
 	deadline clock.Deadline
 	From     int // where it begins in the replies
@@ -45,7 +45,7 @@ type Page struct {
 // Add counts elements that were written.
 func (p *Page) Add(n int) { p.Elements, p.Missing = p.Elements+n, p.Missing-n }
 
-func (p *Page) TooLarge() bool { return len(p.S.Reply.B)-p.From >= p.S.ReplyLimit() }
+func (p *Page) TooLarge() bool { return len(p.S.Reply.B)-p.From >= p.S.Out.ReplyLimit() }
 
 func (p *Page) Full() bool { return p.Missing <= 0 || p.TooLarge() }
 
@@ -56,13 +56,13 @@ const pageTime = 120 * time.Millisecond
 func (p *Page) Late() bool { return !p.busyloop && p.deadline.Passed() }
 
 // Cluster replies to a scan whose positions are below end. step writes the elements from a position on, and returns the next position.
-// finish may be nil; it writes the last elements. Without the option CLUSTER, only this node is asked.
+// finish may be nil; it writes the last elements. The scope in the options says which nodes are asked.
 func Cluster(s *session.Session, a *Options, end uint64, step func(p *Page, from uint64) (uint64, error), finish func(p *Page)) {
-	q, err := s.InquireHere(), error(nil)
-	if a.Cluster {
-		q, err = s.Inquire()
+	q, err := s.BeginLocalFanOut(), error(nil)
+	if a.AsksAll() {
+		q, err = s.BeginFanOut()
 	}
-	p := &Page{S: s, Inquiry: q, busyloop: a.Busyloop, deadline: s.Node.Waits.DeadlineIn(pageTime), From: len(s.Reply.B), Missing: math.MaxInt}
+	p := &Page{S: s, FanOut: q, busyloop: a.Busyloop, deadline: s.Node.Waits.DeadlineIn(pageTime), From: len(s.Reply.B), Missing: math.MaxInt}
 	if _, enough := a.Steps(); enough >= 0 {
 		p.Missing = enough
 	}
@@ -81,7 +81,7 @@ func Cluster(s *session.Session, a *Options, end uint64, step func(p *Page, from
 		err = reply.TooLarge(s, AdviceForBusyloop)
 	}
 	if err != nil {
-		s.Reply.B = s.Reply.B[:p.From]
+		s.Out.Truncate(p.From)
 		s.Fail(err)
 		return
 	}

@@ -3,9 +3,9 @@ package scan
 import (
 	"math"
 
-	"github.com/disqo/disqo/server/arg"
-	"github.com/disqo/disqo/server/fault"
-	"github.com/disqo/disqo/server/glob"
+	"github.com/disqo/disqo/server/internal/arg"
+	"github.com/disqo/disqo/server/internal/fault"
+	"github.com/disqo/disqo/server/internal/glob"
 )
 
 // ErrCursor is Redis' error for a cursor that is no number.

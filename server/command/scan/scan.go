@@ -2,11 +2,12 @@ package scan
 
 import (
 	"math"
+	"slices"
 	"strconv"
 
-	"github.com/disqo/disqo/server/arg"
 	"github.com/disqo/disqo/server/command/reply"
-	"github.com/disqo/disqo/server/fault"
+	"github.com/disqo/disqo/server/internal/arg"
+	"github.com/disqo/disqo/server/internal/fault"
 	"github.com/disqo/disqo/server/resp"
 	"github.com/disqo/disqo/server/session"
 )
@@ -17,8 +18,13 @@ type Options struct {
 	Count    int64
 	Counted  bool // the client has given COUNT
 	Busyloop bool
-	Cluster  bool
+	Scope    arg.Scope
+	// Words are the arguments for other nodes. They have CLUSTER in the place of BCAST, which version 0.4 does not know.
+	Words [][]byte
 }
+
+// AsksAll reports whether the scan covers all nodes.
+func (a *Options) AsksAll() bool { return a.Scope == arg.ScopeCluster || a.Scope == arg.ScopeUnified }
 
 // NoValue is for an option that is a single word.
 const NoValue = -1
@@ -26,7 +32,7 @@ const NoValue = -1
 // Parse parses the arguments of a command. It first calls own for each word, to handle the options that only this
 // command has. own returns how many values the option has, NoValue, or 0 if the word is not such an option.
 func (a *Options) Parse(name string, args [][]byte, own func(word []byte, rest [][]byte) (int, error)) error {
-	a.Count = 100
+	a.Count, a.Words = 100, slices.Clone(args)
 	cursor := false
 	for i := 1; i < len(args); i++ {
 		word, rest := args[i], args[i+1:]
@@ -40,8 +46,10 @@ func (a *Options) Parse(name string, args [][]byte, own func(word []byte, rest [
 		switch {
 		case arg.Is(word, "BUSYLOOP"):
 			a.Busyloop = true
-		case arg.Is(word, "CLUSTER"):
-			a.Cluster = true
+		case a.Scope.Take(word):
+			if a.Scope == arg.ScopeCluster {
+				a.Words[i] = []byte("CLUSTER")
+			}
 		case arg.Is(word, "COUNT") && len(rest) > 0:
 			i++
 			n, ok := arg.ParseInt(rest[0])
@@ -96,12 +104,12 @@ func Reply(s *session.Session, a *Options, walk func(cursor uint64, steps int, m
 			return
 		}
 	} else {
-		limit, end := from+s.ReplyLimit(), from
+		limit, end := from+s.Out.ReplyLimit(), from
 		next = walk(a.Cursor, steps, func() bool {
 			last := len(s.Reply.B) - end
 			n, end = n+1, len(s.Reply.B)
 			wantsMore := enough < 0 || n < enough
-			return wantsMore && s.ReplyTakesMore(limit, last)
+			return wantsMore && s.Out.ReplyTakesMore(limit, last)
 		})
 	}
 	InsertHead(s, from, next, n)
@@ -118,6 +126,6 @@ func InsertHead(s *session.Session, from int, next uint64, n int) {
 
 // VisibleTo returns what tells whether a scan shows a queue to a client.
 func VisibleTo(s *session.Session) func(queue string) bool {
-	u := s.User()
-	return func(queue string) bool { return u.Queue(queue) && s.Sees(queue) }
+	u := s.Access.User()
+	return func(queue string) bool { return u.Queue(queue) && s.Access.Sees(queue) }
 }

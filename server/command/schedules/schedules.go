@@ -7,16 +7,16 @@ import (
 	"time"
 
 	"github.com/disqo/disqo/server/acl"
-	"github.com/disqo/disqo/server/arg"
 	"github.com/disqo/disqo/server/broker"
-	"github.com/disqo/disqo/server/catalog"
+	"github.com/disqo/disqo/server/command/catalog"
 	"github.com/disqo/disqo/server/command/newjob"
 	"github.com/disqo/disqo/server/command/reply"
 	"github.com/disqo/disqo/server/config"
-	"github.com/disqo/disqo/server/fault"
+	"github.com/disqo/disqo/server/internal/arg"
+	"github.com/disqo/disqo/server/internal/fault"
 	"github.com/disqo/disqo/server/node"
+	"github.com/disqo/disqo/server/node/schedule"
 	"github.com/disqo/disqo/server/resp"
-	"github.com/disqo/disqo/server/schedule"
 	"github.com/disqo/disqo/server/session"
 	"github.com/disqo/disqo/store"
 	"github.com/disqo/disqo/store/keyspace"
@@ -88,8 +88,8 @@ func maySeeSchedule(u *acl.User, queue string) bool {
 
 // mayChange returns an error if a schedule adds jobs to a queue that the user may not access. It does not name the queue.
 func mayChange(s *session.Session, name, queue string) error {
-	if u := s.User(); !maySeeSchedule(u, queue) {
-		return fault.Reply(s.RefuseQueue(u, "the queue of schedule", []byte(name)))
+	if u := s.Access.User(); !maySeeSchedule(u, queue) {
+		return fault.Reply(s.Access.RefuseQueue(u, "the queue of schedule", []byte(name)))
 	}
 	return nil
 }
@@ -97,12 +97,9 @@ func mayChange(s *session.Session, name, queue string) error {
 const errOtherDatabase fault.Reply = "ERR a schedule of another database has this name, and all databases share the names: " +
 	"choose another one, or UNSCHEDULE that schedule first"
 
-// scheduleNameMax is the longest name of a schedule in bytes: the keys of its jobs have it.
-const scheduleNameMax = 400
-
 // checkSchedule returns what is wrong with a schedule.
 func checkSchedule(sc *schedule.Schedule, cfg *config.Config, n *node.Node) error {
-	if len(sc.Name) == 0 || len(sc.Name) > scheduleNameMax {
+	if len(sc.Name) == 0 || len(sc.Name) > schedule.NameMax {
 		return fault.Reply("ERR the name of a schedule has 1 to 400 bytes")
 	}
 	rules := n.Rules.Book().For(sc.Add[0])
@@ -151,7 +148,7 @@ func parseScheduled(add [][]byte, cfg *config.Config, rules *store.Rules, copies
 func Unschedule(s *session.Session, args [][]byte) {
 	name := string(args[1])
 	ok, err := s.Node.DropSchedule(name, func(queue string) error {
-		if !s.Sees(queue) {
+		if !s.Access.Sees(queue) {
 			return errOtherDatabase
 		}
 		return mayChange(s, name, queue)
@@ -180,7 +177,7 @@ const runTimeout = 5000
 // It adds the job of a schedule once more. That is no run: the schedule's times and count stay as they are.
 func RunSchedule(s *session.Session, args [][]byte) {
 	sc := s.Node.Scheduler.Get(string(args[1]))
-	if sc == nil || !s.Sees(queueOf(sc)) {
+	if sc == nil || !s.Access.Sees(queueOf(sc)) {
 		s.Errorf("NOSCHEDULE there is no schedule '%s'; SCHEDULES lists them", resp.Echo(args[1]))
 		return
 	}
@@ -210,12 +207,13 @@ func queueOf(sc *schedule.Schedule) string {
 
 // SCHEDULES [AFTER name] [COUNT n], and SCHEDULES NAME name
 func Schedules(s *session.Session, args [][]byte) {
-	u := s.User()
-	visible := func(queue string) bool { return s.Sees(queue) && maySeeSchedule(u, queue) }
+	u := s.Access.User()
+	visible := func(queue string) bool { return s.Access.Sees(queue) && maySeeSchedule(u, queue) }
 	if len(args) == 3 && arg.Is(args[1], "NAME") {
 		sc := s.Node.Scheduler.Get(string(args[2]))
 		found := sc != nil && visible(queueOf(sc))
-		if s.Reply.Array(reply.Bit(found)); found {
+		s.Reply.Array(reply.Bit(found))
+		if found {
 			writeSchedule(s, sc)
 		}
 		return
@@ -240,7 +238,7 @@ func Schedules(s *session.Session, args [][]byte) {
 	}
 	elsewhere := false
 	list, n, err := s.Node.Scheduler.List(after, count, func(queue string) bool {
-		if !s.Sees(queue) && maySeeSchedule(u, queue) {
+		if !s.Access.Sees(queue) && maySeeSchedule(u, queue) {
 			elsewhere = true
 		}
 		return visible(queue)
@@ -285,7 +283,7 @@ func writeSchedule(s *session.Session, sc *schedule.Schedule) {
 	r.Array(len(sc.Add))
 	for i, word := range sc.Add {
 		if i == 0 {
-			r.BulkString(s.ShownName(string(word)))
+			r.BulkString(s.Access.ShownName(string(word)))
 		} else {
 			r.Bulk(word)
 		}

@@ -4,10 +4,10 @@ import (
 	"fmt"
 	"strconv"
 
-	"github.com/disqo/disqo/server/arg"
 	"github.com/disqo/disqo/server/broker"
 	"github.com/disqo/disqo/server/command/reply"
-	"github.com/disqo/disqo/server/fault"
+	"github.com/disqo/disqo/server/internal/arg"
+	"github.com/disqo/disqo/server/internal/fault"
 	"github.com/disqo/disqo/server/resp"
 	"github.com/disqo/disqo/server/session"
 )
@@ -98,7 +98,8 @@ func aboutMaster(s *session.Session, sub, name string) {
 // findMaster returns the master. If no node is known to work, for example while this one loads its AOF, it closes the
 // connection without a reply. All clients then ask the next sentinel, but some give up after an error or a null.
 func findMaster(s *session.Session) (master broker.Endpoint, ok bool) {
-	if master = s.Sentinel.Master(s.Client); master.Failed {
+	master = s.Sentinel.Master(s.Client)
+	if master.Failed {
 		s.Closing = true
 	}
 	return master, !master.Failed

@@ -3,10 +3,10 @@ package sortedsets
 import (
 	"cmp"
 
-	"github.com/disqo/disqo/server/arg"
 	"github.com/disqo/disqo/server/command/newjob"
 	"github.com/disqo/disqo/server/command/reply"
-	"github.com/disqo/disqo/server/fault"
+	"github.com/disqo/disqo/server/internal/arg"
+	"github.com/disqo/disqo/server/internal/fault"
 	"github.com/disqo/disqo/server/node/queueing"
 	"github.com/disqo/disqo/server/session"
 	"github.com/disqo/disqo/store"
@@ -67,7 +67,7 @@ func (a *adding) names() (names [][]byte) {
 	return names
 }
 
-// MembersOfAdd is session.Command.Members for ZADD and ZINCRBY.
+// MembersOfAdd returns the members that a ZADD or ZINCRBY names.
 func MembersOfAdd(args [][]byte) [][]byte { return new(parseAdd(args)).names() }
 
 // ZADD set [NX|XX] [GT|LT] [CH] [INCR] score member [score member ...]
@@ -93,7 +93,8 @@ func add(s *session.Session, set []byte, a adding) {
 			s.Fail(errNotFloat)
 			return
 		}
-		if members = append(members, store.Member{Name: a.pairs[i+1], Score: score}); refused == nil {
+		members = append(members, store.Member{Name: a.pairs[i+1], Score: score})
+		if refused == nil {
 			refused = newjob.CheckSize(a.pairs[i+1], cfg)
 		}
 	}

@@ -3,7 +3,7 @@ package sortedsets
 import (
 	"bytes"
 
-	"github.com/disqo/disqo/server/fault"
+	"github.com/disqo/disqo/server/internal/fault"
 )
 
 // checkFramework refuses the task of a framework whose workers would fail at a command that Disqo lacks, and lose the task or

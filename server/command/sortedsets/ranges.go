@@ -3,10 +3,10 @@ package sortedsets
 import (
 	"bytes"
 
-	"github.com/disqo/disqo/server/arg"
 	"github.com/disqo/disqo/server/command/reply"
-	"github.com/disqo/disqo/server/fault"
-	"github.com/disqo/disqo/server/node/survey"
+	"github.com/disqo/disqo/server/internal/arg"
+	"github.com/disqo/disqo/server/internal/fault"
+	"github.com/disqo/disqo/server/node/queuequery"
 	"github.com/disqo/disqo/server/session"
 	"github.com/disqo/disqo/store"
 )
@@ -42,7 +42,8 @@ func (r *span) parse(start, stop []byte) error {
 	if !r.ByScore {
 		first, validFirst := arg.StrictInt(start)
 		last, validLast := arg.StrictInt(stop)
-		if r.first, r.last = first, last; !validFirst || !validLast {
+		r.first, r.last = first, last
+		if !validFirst || !validLast {
 			return fault.ErrNotInteger
 		}
 		return nil
@@ -59,7 +60,7 @@ func (r *span) parse(start, stop []byte) error {
 // ranks returns where the range begins, counted from the end from which it is read, and its length.
 func (r *span) ranks(set *store.SortedSet) (from, n int) {
 	if !r.ByScore {
-		return survey.Within(r.first, r.last, set.Len())
+		return queuequery.Within(r.first, r.last, set.Len())
 	}
 	before, within := set.Below, set.UpTo
 	if r.low.open {
@@ -69,7 +70,8 @@ func (r *span) ranks(set *store.SortedSet) (from, n int) {
 		within = set.Below
 	}
 	from, end := before(r.low.score), within(r.high.score)
-	if n = max(0, end-from); r.Reverse {
+	n = max(0, end-from)
+	if r.Reverse {
 		from = set.Len() - end
 	}
 	return from, n
@@ -120,7 +122,8 @@ func (l *listing) parse(words [][]byte, free bool) error {
 		case arg.Is(word, "LIMIT") && len(words) > 2:
 			offset, validOffset := arg.StrictInt(words[1])
 			count, validCount := arg.StrictInt(words[2])
-			if l.offset, l.count, words = offset, count, words[2:]; !validOffset || !validCount {
+			l.offset, l.count, words = offset, count, words[2:]
+			if !validOffset || !validCount {
 				return fault.ErrNotInteger
 			}
 		case free && !l.Reverse && arg.Is(word, "REV"):
@@ -175,24 +178,26 @@ func (l *listing) reply(s *session.Session, set []byte, from, n int) {
 	if l.Reverse {
 		side = store.Highest
 	}
-	if from, n = l.limit(from, n); l.withScores && !pairs {
+	from, n = l.limit(from, n)
+	if l.withScores && !pairs {
 		s.Reply.Array(2 * n)
 	} else {
 		s.Reply.Array(n)
 	}
-	_, err := reply.Whole(s, "ask for fewer members", func(more func() bool) {
+	err := reply.Range(s, "ask for fewer members", func(more func() bool) {
 		s.Node.Queues.Members(set, side, from, n, func(member []byte, score float64) bool {
 			if pairs {
 				s.Reply.Array(2)
 			}
-			if s.Reply.Bulk(member); l.withScores {
+			s.Reply.Bulk(member)
+			if l.withScores {
 				s.Reply.Double(score)
 			}
 			return more()
 		})
 	})
 	if err != nil {
-		s.Reply.B = s.Reply.B[:begin]
+		s.Out.Truncate(begin)
 		s.RefuseList(err)
 	}
 }

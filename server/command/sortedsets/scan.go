@@ -29,14 +29,15 @@ func ZScan(s *session.Session, args [][]byte) {
 	}
 	filter, err := scan.ParseFilter(args[3:], false)
 	begin, found, left := len(s.Reply.B), 0, min(filter.Count, scanMax)
-	limit, appendScore := begin+s.ReplyLimit(), resp.AppendDouble
+	limit, appendScore := begin+s.Out.ReplyLimit(), resp.AppendDouble
 	write := func(member []byte, score float64) bool {
-		if left--; filter.Matches(string(member)) {
-			s.AddBody(member)
+		left--
+		if filter.Matches(string(member)) {
+			s.Out.AddBody(member)
 			s.Reply.Bulk(appendScore(nil, score))
 			found++
 		}
-		return left > 0 && s.ReplyTakesMore(limit, len(member))
+		return left > 0 && s.Out.ReplyTakesMore(limit, len(member))
 	}
 	ok = read(s, args[1], func(set *store.SortedSet) {
 		switch {

@@ -127,7 +127,7 @@ export function charts(key, leaving, beside) {
 }
 
 // meter returns a bar that shows which share of a limit is used.
-export function meter(label) {
+export function meter(label, warnAbove = 0.75) {
   const bar = h('span', { class: 'bar' })
   const el = h('span', { class: 'meter', role: 'meter', 'aria-label': label, 'aria-valuemin': 0, 'aria-valuemax': 100 }, bar)
   return {
@@ -136,7 +136,7 @@ export function meter(label) {
       const percent = Math.round(Math.min(1, share) * 100)
       attr(el, 'aria-valuenow', percent)
       bar.style.width = `${percent}%`
-      bar.className = `bar ${share > 0.95 ? 'bad' : share > 0.75 ? 'warn' : ''}`
+      bar.className = `bar ${share > 0.95 ? 'bad' : share > warnAbove ? 'warn' : ''}`
     },
   }
 }

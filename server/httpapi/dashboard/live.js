@@ -1,16 +1,24 @@
 import { client, shortNode } from './format.js'
 
 // This file keeps the state of the node up to date. The node sends it each second.
+//
+// A browser opens only six connections to a node, so its tabs share one stream of events. The visible tab that has connected last passes
+// its events on, and the others close their streams. A hidden tab reads the state once, and then waits until it is shown.
 
 const listeners = new Set()
-let source = null
+let source = null // this tab's own stream, if it has one
+let rank = 0 // identifies the stream that this tab shows; a later stream has a higher rank
 let timer = 0 // of the next attempt to connect
 
 const silenceMax = 10000 // milliseconds without an event after which the connection counts as lost
 const retryAfter = 3000
+const takeOverWithin = 500 // each tab waits for a random part of this, so that few connect
 
 // root is the path under which a proxy serves the node, or ''.
 const root = new URL('..', import.meta.url).pathname.slice(0, -1)
+
+// Messages are {from, name, data}: the rank of a stream, and one of its events or 'end'.
+const tabs = new BroadcastChannel(`events ${root}`)
 
 // nodeURL returns an absolute URL on the node. A relative URL would inherit a password from the URL of the page, and
 // browsers refuse such requests.
@@ -37,7 +45,7 @@ export function totals(here) {
   return { ...all, scheduled: Math.max(0, all.delayed - all.retrying) }
 }
 
-export const noJobs = { queued: 0, active: 0, delayed: 0, retrying: 0, dead: 0, oldest: 0, consumers: 0, in: 0, out: 0, done: 0, failed: 0 }
+export const noJobs = { memoryBytes: 0, queued: 0, active: 0, delayed: 0, retrying: 0, dead: 0, oldest: 0, consumers: 0, in: 0, out: 0, done: 0, failed: 0 }
 
 // series returns the history of one part, for a queue or, with '', for all. The newest value is last. There may be fewer
 // values than live.samples.
@@ -88,6 +96,8 @@ function sample(data) {
 
 function updateNode(data) {
   live.node = data.node
+  // Behind a load balancer, the events may come from version 0.4, which does not report admission.
+  for (const n of [live.node, ...live.node.peers]) n.admission ??= { usedBytes: n.memoryUsedBytes, limitBytes: 0.75 * n.memoryMaxBytes }
   live.clock = data.at - Date.now()
   live.connected = true
   live.problem = ''
@@ -117,18 +127,49 @@ function lost(why) {
   notifyListeners()
 }
 
+const handlers = { state, change, end: () => connectAfter(Math.random() * takeOverWithin, connect) }
+
+const tellTabs = (name, data) => tabs.postMessage({ from: rank, name, data })
+
+function disconnect() {
+  clearTimeout(timer)
+  if (!source) return
+  source.close()
+  source = null
+  tellTabs('end')
+}
+
+function onOwnEvent(event) {
+  const data = JSON.parse(event.data)
+  if (!document.hidden) tellTabs(event.type, data)
+  handlers[event.type](data)
+  if (document.hidden) disconnect()
+}
+
+// onSharedEvent moves to another stream only at its state, because a change makes sense only after all earlier ones.
+function onSharedEvent({ data: { from, name, data } }) {
+  if (document.hidden) return
+  if (name === 'state' && from > rank) {
+    disconnect()
+    rank = from
+  }
+  if (from === rank && !source) handlers[name](data)
+}
+
 // connect opens the stream of events. If the answer is an error, browsers neither tell it nor try again.
 function connect() {
-  source?.close()
+  disconnect()
   if (document.hidden && live.node) return
   const stream = new EventSource(nodeURL('/v1/events'))
   source = stream
+  rank = Math.max(rank, Date.now()) + Math.random()
   watch()
-  stream.addEventListener('state', (e) => state(JSON.parse(e.data)))
-  stream.addEventListener('change', (e) => change(JSON.parse(e.data)))
+  stream.addEventListener('state', onOwnEvent)
+  stream.addEventListener('change', onOwnEvent)
   stream.addEventListener('error', async () => {
     const why = stream.readyState === EventSource.CLOSED ? await refusal() : 'The node cannot be reached.'
     if (stream !== source) return
+    tellTabs('end')
     lost(why)
     if (stream.readyState === EventSource.CLOSED) connectAfter(retryAfter, connect)
   })
@@ -147,12 +188,9 @@ async function refusal() {
   }
 }
 
-// follow keeps the stream open only while the page is visible, because browsers limit the number of connections to a
-// node.
+// follow keeps live up to date while the page is visible. Closing a page hides it first.
 export function follow() {
-  document.addEventListener('visibilitychange', () => {
-    clearTimeout(timer)
-    connect()
-  })
+  tabs.addEventListener('message', onSharedEvent)
+  document.addEventListener('visibilitychange', connect)
   connect()
 }

@@ -1,6 +1,7 @@
 import { attr, h, say, text } from './dom.js'
 import { decoded, jobLink, time } from './format.js'
 import { follow, listen, live } from './live.js'
+import { membershipWarning } from './membership.js'
 import { overview } from './overview.js'
 import { queue } from './queue.js'
 import { job } from './job.js'
@@ -18,6 +19,7 @@ const main = document.getElementById('main')
 const nav = document.getElementById('nav')
 const status = document.getElementById('live')
 const offline = document.getElementById('offline')
+const membership = document.getElementById('membership')
 const searchBox = document.getElementById('goto')
 const connecting = h('p', { class: 'empty' }, 'Connecting…')
 let view = null
@@ -56,6 +58,7 @@ function update() {
   attr(status, 'class', `live ${live.connected ? 'on' : ''}`)
   const lost = started && !live.connected
   say(offline, lost ? `No connection since ${time(live.since)}: what you see is old. ${live.problem}` : live.problem)
+  say(membership, live.connected ? membershipWarning() : '')
   attr(main, 'class', lost && 'old')
   connecting.hidden = started || live.problem !== ''
   if (!view) return

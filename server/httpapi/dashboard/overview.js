@@ -1,10 +1,13 @@
 import { attr, badge, button, fill, h, keyed, row, say, table, text } from './dom.js'
 import { bytes, client, count, latency, rate, shortNode, span, time } from './format.js'
 import { charts, meter, spark } from './chart.js'
+import { driftWarning } from './drift.js'
 import { expiryWarning } from './expired.js'
 import { failingQueues } from './failing.js'
 import { live, now, series, totals } from './live.js'
+import { isSilent } from './membership.js'
 import { obstacleName } from './options.js'
+import { fullness, refusalLabel, refusalWarning } from './refusal.js'
 import { searchLink } from './search.js'
 import { colourOf, figureText, figures, queueTiles } from './tiles.js'
 
@@ -72,7 +75,7 @@ const nodeColumns = [
   { name: 'address', label: 'Address' },
   { name: 'zone', label: 'Zone' },
   { name: 'state', label: 'State' },
-  { name: 'memory', label: 'Memory' },
+  { name: 'memory', label: 'Memory', title: 'Measured against the point where the node begins to refuse new jobs' },
   { name: 'rtt', label: 'Round trip', num: true },
   { name: 'outbox', label: 'Outbox', num: true },
 ]
@@ -98,11 +101,24 @@ function updateQueue(r, q) {
   r.line.update(q.key)
 }
 
+// memoryMeter returns a bar that changes its colour when the alert DisqoMemoryNearlyFull applies.
+const memoryMeter = () => meter('memory used', 0.8)
+
+function memoryText({ admission, memoryUsedBytes, memoryMaxBytes }) {
+  if (memoryMaxBytes === 0) return `${bytes(memoryUsedBytes)}, no bound`
+  return `${bytes(admission.usedBytes)} of ${bytes(admission.limitBytes)} (maxmemory ${bytes(memoryMaxBytes)})`
+}
+
+function stateBadge(n) {
+  if (n.state !== 'up' && n.state !== 'ready') return badge(n.state, n.state === 'failed' ? 'bad' : 'warn')
+  return refusalLabel(n) ? badge(refusalLabel(n), 'bad') : badge(n.state, 'good')
+}
+
 function nodes() {
   const t = table('Nodes', nodeColumns)
   const make = () => {
     const r = row(nodeColumns)
-    const used = meter('memory used')
+    const used = memoryMeter()
     const words = h('span')
     r.cells.memory.append(used.el, words)
     return { ...r, used, words }
@@ -113,18 +129,19 @@ function nodes() {
     attr(r.cells.id, 'title', n.id)
     text(r.cells.address, client(n.address))
     text(r.cells.zone, n.zone || 'none')
-    if (r.cells.state.textContent !== n.state) fill(r.cells.state, badge(n.state, { up: 'good', ready: 'good', failed: 'bad' }[n.state] ?? 'warn'))
+    const state = stateBadge(n)
+    if (r.cells.state.textContent !== state.textContent) fill(r.cells.state, state)
     const known = n.self || n.memoryUsedBytes > 0 || n.memoryMaxBytes > 0
     r.used.el.hidden = !known || n.memoryMaxBytes === 0
-    r.used.update(n.memoryMaxBytes > 0 ? n.memoryUsedBytes / n.memoryMaxBytes : 0)
-    text(r.words, !known ? 'unknown' : bytes(n.memoryUsedBytes) + (n.memoryMaxBytes > 0 ? ` of ${bytes(n.memoryMaxBytes)}` : ', no bound'))
-    text(r.cells.rtt, n.self ? '–' : latency(n.roundTripSeconds))
-    text(r.cells.outbox, n.self ? '–' : bytes(n.outboxBytes))
+    r.used.update(fullness(n))
+    text(r.words, known ? memoryText(n) : 'unknown')
+    text(r.cells.rtt, n.self || isSilent(n) ? '–' : latency(n.roundTripSeconds))
+    text(r.cells.outbox, n.self || isSilent(n) ? '–' : bytes(n.outboxBytes))
   }
   return {
     el: t.el,
     update() {
-      const self = { ...live.node, self: true, state: live.node.notReady ? live.node.notReady.replace('not ready: ', '') : 'ready' }
+      const self = { ...live.node, self: true, state: live.node.notReady?.startsWith('not ready: ') ? live.node.notReady.replace('not ready: ', '') : 'ready' }
       const all = [self, ...live.node.peers]
       keyed(t.body, all, (n) => n.id, make, update)
       const zoned = all.some((n) => n.zone)
@@ -144,10 +161,12 @@ export function overview(_, leaving) {
   const ownFigures = queueTiles(stateLink, [['clients', 'Clients'], ['memory', 'Memory']])
   const failing = failingQueues()
   const partial = h('p', { class: 'problem warn', hidden: true })
+  const refusal = refusalWarning()
+  const drift = driftWarning()
   const expired = expiryWarning()
   const clusterSection = h('section', { class: 'top-most' }, clusterTitle, clusterFigures.el)
   const here = h('p', { class: 'muted' })
-  const memory = meter('memory used')
+  const memory = memoryMeter()
   const graphs = charts('', leaving)
   const identity = h('p', { class: 'muted' })
   const cluster = nodes()
@@ -193,12 +212,14 @@ export function overview(_, leaving) {
     ownFigures.set('clients', count(node.clients))
     ownFigures.set('memory', bytes(node.memoryUsedBytes), memory.el)
     memory.el.hidden = node.memoryMaxBytes === 0
-    memory.update(node.memoryMaxBytes > 0 ? node.memoryUsedBytes / node.memoryMaxBytes : 0)
+    memory.update(fullness(node))
     clusterSection.hidden = here.hidden = !node.cluster
     ownFigures.el.hidden = !clusterSection.hidden
     text(here, `${jobsHere(jobs)} It has ${rate(node.in)} in /s and ${rate(node.out)} out /s. Of its ${count(node.clients)} clients, ${count(node.blocked)} wait for a job.`)
     clusterFigures.update(all)
     say(partial, partialTotals())
+    refusal.update()
+    drift.update()
     expired.update()
     failing.update()
     const [taking, known] = [node.cluster?.nodes ?? 1, node.peers.length + 1]
@@ -207,7 +228,7 @@ export function overview(_, leaving) {
     text(identity, `This node: ${shortNode(node.id)} · ${location.host} · version ${node.version} · up ${span(node.uptimeSeconds * 1000)}`)
     cluster.update()
     lostCopies.hidden = node.jobsWithTooFewCopies === 0
-    text(copied, `Left for this node to copy: ${count(node.jobsWithTooFewCopies)}. Copied again since it started: ${count(node.jobsCopiedAgain)}.`)
+    text(copied, `Counted by this node: ${count(node.jobsWithTooFewCopies)}. Copied again since it started: ${count(node.jobsCopiedAgain)}.`)
     const found = list()
     queues.sorted(kept.sort, kept.down)
     keyed(queues.body, found.slice(0, shown), (q) => q.key, queueRow, updateQueue)
@@ -223,7 +244,7 @@ export function overview(_, leaving) {
 
   const el = h('div', { class: 'overview' },
     h('h1', { class: 'hidden' }, 'Overview'),
-    partial, failing.el, expired.el, clusterSection, ownFigures.el, graphs.el,
+    refusal.el, partial, drift.el, failing.el, expired.el, clusterSection, ownFigures.el, graphs.el,
     h('section', { id: 'queue-list' },
       h('div', { class: 'head' }, h('h2', null, 'Queues ', total), h('label', { class: 'hidden', for: 'filter' }, 'Filter queues'), filter),
       rest, h('div', { class: 'card' }, queues.el, empty), more),

@@ -70,7 +70,7 @@ const emptyQueue = { ...noJobs, listed: false, live: false, pause: 'none' }
 
 // numbersOf converts statistics of /v1/queues to those of the events.
 const numbersOf = (q) => ({
-  queued: q.len, active: q.active, delayed: q.delayed, retrying: q.retrying, dead: q.dead, consumers: q.blocked, oldest: q.oldestAge > 0 ? now() - q.oldestAge * 1000 : 0,
+  memoryBytes: q.memoryBytes, queued: q.len, active: q.active, delayed: q.delayed, retrying: q.retrying, dead: q.dead, consumers: q.blocked, oldest: q.oldestAge > 0 ? now() - q.oldestAge * 1000 : 0,
 })
 
 // eventOf converts an answer of /v1/queues to a queue of the events.
@@ -82,13 +82,13 @@ function eventOf({ cluster: all, ...here }) {
 const counters = [['jobsIn', 'in'], ['jobsOut', 'out'], ['delivered', 'delivered'], ['acked', 'acknowledged'], ['nacked', 'given back'], ['retries', 'retried'], ['died', 'died'],
   ['kicked', 'kicked'], ['purged', 'purged'], ['expired', 'expired'], ['returned', 'returned unread']]
 
-// queue is the view of #/queue/key/tab, and of #/queue/key/dead/reason/text.
-export function queue([typed, wanted, , typedReason], leaving) {
+// queue is the view of #/queue/key/tab, and of #/queue/key/dead/reason/text or #/queue/key/dead/similar/text.
+export function queue([typed, wanted, match, typedReason], leaving) {
   const k = sameKey(typed)
   const path = `/v1/queues/${k}`
   const title = decoded(k)
   const current = tabs.find((t) => t.name === wanted) ?? tabs[0]
-  const reason = current.name === 'dead' && typedReason !== undefined ? sameKey(typedReason) : undefined
+  const reason = current.name === 'dead' && typedReason !== undefined ? { key: sameKey(typedReason), similar: match === 'similar' } : undefined
   const selected = tabs.find((t) => t.name === current.within) ?? current
   const isNext = current.name === 'next'
   const byReason = current.name === 'dead' ? reasons(k, reason, reload, leaving) : null
@@ -128,7 +128,7 @@ export function queue([typed, wanted, , typedReason], leaving) {
   // details reads the counters, which are not in the events. If the queue is not in them, it reads the other numbers too.
   // The list of jobs shows the errors that both get.
   const details = poll(2000, async () => {
-    const q = isKnown() || (hasTotals() && Object.keys(settings.options()).length > 0) ? await get(path, leaving).catch(() => null) : null
+    const q = isKnown() || (hasTotals() && Object.keys(settings.options()).length > 0) ? await get(`${path}?local=true`, leaving).catch(() => null) : null
     described = q
     const counted = counters.filter(([n]) => q?.[n] > 0).map(([n, label]) => `${count(q[n])} ${label}`).join(' · ')
     say(events, counted && `Counted by this node: ${counted}`)

@@ -15,7 +15,7 @@ export function queueActions(k, title, onChange) {
   // setPause changes one direction of the pause and keeps the other. It asks the node for the other, because the last event
   // may be older than the last change. A worker's pause-tube must not become a lasting pause.
   async function setPause(change, said) {
-    const q = await get(path).catch(() => null)
+    const q = await get(`${path}?local=true`).catch(() => null)
     const { refuses, holds } = { ...pauses(q?.operatorPause ?? q?.pause ?? paused), ...change }
     const direction = refuses && holds ? 'all' : refuses ? 'in' : 'out'
     const query = [(refuses || holds) && `direction=${direction}`, allNodesQuery()].filter(Boolean).join('&')

@@ -1,6 +1,7 @@
 import { act, incomplete, mayAct } from './api.js'
-import { attr, button, cut, h, keyed, row, say, table, text } from './dom.js'
+import { attr, badge, button, cut, h, keyed, row, say, table, text } from './dom.js'
 import { count, key, plural } from './format.js'
+import { reasonQuery } from './jobquery.js'
 import { progress } from './progress.js'
 import { Scan, restAfter } from './scan.js'
 
@@ -10,7 +11,17 @@ const groupsMax = 10_000 // each job may have a reason of its own
 
 const columns = [{ name: 'reason', label: 'Reason', class: 'first reason' }, { name: 'count', label: 'Jobs', num: true }, { name: 'do', label: 'Do', class: 'do' }]
 
-// reasons returns the dead jobs of a queue, grouped by reason. chosen is the key of the reason whose jobs are listed
+// merge adds the part of a group that a later page has. The example does not depend on the order of the pages.
+function merge(group, part) {
+  group.count += part.count
+  group.varies ||= part.varies || part.example !== group.example
+  if (part.example < group.example) group.example = part.example
+}
+
+// reasonOf returns what selects the jobs of a group; see reasonQuery. A row that shows one error must not retry others that came since.
+const reasonOf = (group) => (group.varies ? { key: group.key, similar: true } : { key: group.exampleKey ?? key(group.example), similar: false })
+
+// reasons returns the dead jobs of a queue, grouped by similar reasons. chosen is the reason whose jobs are listed
 // below, if any. onChange is called after a retry.
 export function reasons(queueKey, chosen, onChange, leaving) {
   const t = table('Dead jobs by reason', columns)
@@ -22,19 +33,19 @@ export function reasons(queueKey, chosen, onChange, leaving) {
     shown += moreRows
     draw()
   }, 'browse')
-  let groups = [] // {key, reason, count}, the largest first
+  let groups = [] // {key, example, varies, count}, the largest first
   let repeatAt = 0
 
   // read counts the reasons. The first time, it shows the numbers as they grow.
   async function read(signal, show, first) {
-    const scan = new Scan([`/v1/queues/${queueKey}/reasons?cluster=true`], 'reasons')
+    const scan = new Scan([`/v1/queues/${queueKey}/reasons?cluster=true&similar=true`], 'reasons')
     const found = new Map()
     let [jobs, others] = [0, 0]
     while (!scan.done) {
       for (const r of await scan.next(signal)) {
         const k = r.reasonKey ?? key(r.reason)
         jobs += r.count
-        if (found.has(k)) found.get(k).count += r.count
+        if (found.has(k)) merge(found.get(k), r)
         else if (found.size < groupsMax) found.set(k, { ...r, key: k })
         else others += r.count
       }
@@ -54,29 +65,34 @@ export function reasons(queueKey, chosen, onChange, leaving) {
 
   async function retry(group, pressed) {
     pressed.disabled = true
-    await act('POST', `/v1/queues/${queueKey}:kick?cluster=true&reason=${group.key}`, (a) => `${plural(a.changed, 'job')} queued again.`)
+    await act('POST', `/v1/queues/${queueKey}:kick?cluster=true${reasonQuery(reasonOf(group))}`, (a) => `${plural(a.changed, 'job')} queued again.`)
     pressed.disabled = false
     onChange()
   }
 
   function makeRow(group) {
     const r = row(columns)
-    const link = h('a', { class: 'clip', href: `#/queue/${queueKey}/dead/reason/${group.key}` })
-    cut(link, group.reason || '(no reason)')
-    attr(r.el, 'aria-current', group.key === chosen && 'true')
-    r.cells.reason.append(link)
+    const reason = reasonOf(group)
+    const link = h('a', { class: 'clip', href: `#/queue/${queueKey}/dead/${reason.similar ? 'similar' : 'reason'}/${reason.key}` })
+    attr(r.el, 'aria-current', reason.key === chosen?.key && 'true')
+    r.cells.reason.append(link, reason.similar ? badge('numbers or IDs vary') : '')
     r.cells.do.append(button('Retry all', (e) => retry(group, e.currentTarget)))
-    return r
+    return { ...r, link }
+  }
+
+  function updateRow(r, group) {
+    cut(r.link, group.example || '(no reason)')
+    text(r.cells.count, count(group.count))
   }
 
   function draw() {
-    keyed(t.body, groups.slice(0, shown), (g) => g.key, makeRow, (r, g) => text(r.cells.count, count(g.count)))
+    keyed(t.body, groups.slice(0, shown), (g) => reasonQuery(reasonOf(g)), makeRow, updateRow)
     for (const tr of t.el.rows) tr.lastChild.hidden = !mayAct()
     card.hidden = groups.length === 0
     more.hidden = groups.length <= shown
   }
 
-  const all = chosen !== undefined && h('p', { class: 'muted' }, 'Only the jobs with one reason are listed. ', h('a', { href: `#/queue/${queueKey}/dead` }, 'List all dead jobs'))
+  const all = chosen !== undefined && h('p', { class: 'muted' }, `Only the jobs with ${chosen.similar ? 'similar reasons' : 'one reason'} are listed. `, h('a', { href: `#/queue/${queueKey}/dead` }, 'List all dead jobs'))
   return {
     el: h('div', { id: 'reasons' }, work.problem, card, more, work.el, warning, all),
     reload: () => load(true),

@@ -20,7 +20,7 @@ function matchingQueues(wanted, leaving) {
 
   async function lookUp() {
     unlisted = []
-    const exists = await get(`/v1/queues/${key(wanted)}`, leaving).then(() => true, () => false)
+    const exists = await get(`/v1/queues/${key(wanted)}?local=true`, leaving).then(() => true, () => false)
     if (exists) unlisted = [{ key: key(wanted), name: wanted, listed: false }]
   }
 
@@ -61,7 +61,7 @@ function filter(query, name, label) {
 export function search([typed = '', state = '', queue = ''], leaving) {
   const query = { text: decoded(typed), state: states.includes(state) ? state : '', queue: sameKey(queue) }
   const none = query.text === '' ? 'There is no such job.'
-    : 'No job has this unique key, or this text in its body, error, worker, group or result. A job that has finished is found only if it was added with KEEP.'
+    : 'No job has this number or unique key, or this text in its body, error, worker, group or result. A job that has finished is found only if it was added with KEEP.'
   const jobs = jobList({ query, state: 'any', none, wanted: query.text, repeats: query.text === '', leaving })
   const queues = matchingQueues(query.text, leaving)
   const byState = filter(query, 'state', 'State')

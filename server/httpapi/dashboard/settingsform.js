@@ -42,22 +42,24 @@ function numberIn(field) {
   return Number(typed)
 }
 
-// valueOf returns the value of a setting in the form, or undefined.
-function valueOf(form, name, option) {
+// valueOf returns the value of a setting in the form, or undefined. old is its stored value.
+function valueOf(form, name, option, old) {
   const filled = (field) => field.value.trim() !== ''
   if (option.parts) {
     const fields = Object.keys(option.parts).map((part) => [part, form.elements[`${name}-${part}`]])
     return fields.some(([, field]) => filled(field)) ? Object.fromEntries(fields.map(([part, field]) => [part, numberIn(field)])) : undefined
   }
   const field = form.elements[name]
-  if (option.flag) return field.checked ? option.on : undefined
+  const unchecked = old === option.on ? undefined : old // an explicit ONEXPIRE drop must stay, because it overrides default-onexpire
+  if (option.flag) return field.checked ? option.on : unchecked
   if (!filled(field)) return undefined
   return option.size ? field.value.replaceAll(' ', '') : numberIn(field)
 }
 
 // save sends the settings in the form. It throws the error if they are refused.
 async function save(form, stored) {
-  const body = JSON.stringify(Object.fromEntries(Object.values(sections).flatMap(Object.entries).map(([name, option]) => [name, valueOf(form, name, option)])))
+  const values = Object.values(sections).flatMap(Object.entries).map(([name, option]) => [name, valueOf(form, name, option, stored?.options[name])])
+  const body = JSON.stringify(Object.fromEntries(values))
   if (body === '{}') throw new Error(stored ? 'Fill in at least one setting, or remove the pattern on the page Settings.' : 'Fill in at least one setting.')
   const pattern = form.elements.pattern.value
   if (!stored && /^(\.\.?|\/)$/.test(pattern)) throw new Error('This name cannot be part of a URL. Use the command QSET.')

@@ -1,7 +1,7 @@
 // This file shows numbers side by side.
 
 import { attr, fill, h, text } from './dom.js'
-import { rate, short, span } from './format.js'
+import { bytes, rate, short, span } from './format.js'
 import { now } from './live.js'
 
 // What the numbers of a queue are called, and what they mean, in the order in which they are shown.
@@ -11,6 +11,7 @@ export const figures = {
   retrying: ['Retrying', 'Jobs that have failed and wait for their next try'],
   scheduled: ['Delayed', 'Jobs that wait for their time and have not failed'],
   dead: ['Dead', 'Jobs that are not tried again until somebody retries them'],
+  memoryBytes: ['Memory', 'The memory that the jobs take on all nodes together, including copies'],
   oldest: ['Oldest', 'The age of the oldest queued job'],
   in: ['In /s', 'Jobs queued per second, retries included'],
   out: ['Out /s', 'Jobs that leave the queue per second, mostly for a worker'],
@@ -47,14 +48,15 @@ export const colourOf = (name, n) => n > 0 && ({ retrying: 'amber', dead: 'red',
 
 // figureText formats one of the numbers of a queue. most is for span.
 export function figureText(name, q, most) {
+  if (name === 'memoryBytes') return bytes(q.memoryBytes ?? 0)
   if (name === 'oldest') return q.oldest === 0 ? '–' : span(now() - q.oldest, most)
   return ['in', 'out', 'done', 'failed'].includes(name) ? rate(q[name]) : short(q[name])
 }
 
 // queueTiles returns tiles with the numbers of a queue, or of all queues together. linkOf returns the URL of the jobs in a state. others
-// are tiles that take the place of Oldest and Idle workers.
+// are tiles that take the place of Memory, Oldest and Idle workers.
 export function queueTiles(linkOf, others) {
-  const names = Object.keys(figures).filter((n) => n !== 'out' && !(others && ['oldest', 'consumers'].includes(n)))
+  const names = Object.keys(figures).filter((n) => n !== 'out' && !(others && ['memoryBytes', 'oldest', 'consumers'].includes(n)))
   const label = (n) => (linkOf && jobStates.includes(n) ? h('a', { href: linkOf(n) }, figures[n][0]) : figures[n][0])
   const t = tiles([...names.map((n) => [n, label(n), figures[n][1]]), ...others ?? []])
   return {

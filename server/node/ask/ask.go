@@ -3,14 +3,13 @@ package ask
 import (
 	"encoding/binary"
 	"errors"
-	"maps"
-	"slices"
 	"sync"
 	"time"
 
 	"github.com/disqo/disqo/replication"
 	"github.com/disqo/disqo/server/node/clock"
 	"github.com/disqo/disqo/server/node/peers"
+	"github.com/disqo/disqo/server/node/round"
 	"github.com/disqo/disqo/server/node/shards"
 	"github.com/disqo/disqo/store/nodeset"
 	"github.com/disqo/disqo/store/wire"
@@ -32,8 +31,7 @@ const (
 	// Wait is how long a node waits for answers.
 	Wait = 2 * time.Second
 
-	askRecheck = 50 * time.Millisecond // how often a wait looks whether the links are still there
-	askBacklog = 16 << 20              // bytes; a message waits while more than this waits for its link
+	askBacklog = 16 << 20 // bytes; a message waits while more than this waits for its link
 
 	questionsMax = 4096 // requests of other nodes that wait or run
 	answeringMax = 16   // of these, those that run
@@ -41,16 +39,12 @@ const (
 
 var errAsk = errors.New("node: ASK is cut short, or of an unknown kind")
 
-// Asker has the open requests of this node, and counts those of others.
+// Asker sends the requests of this node, and admits those of others.
 type Asker struct {
-	clock      clock.Clock
+	rounds     *round.Table
 	waits      *clock.Waits
 	peers      *peers.Peers
 	onQuestion func(*Question) bool
-
-	mu      sync.Mutex
-	last    uint64
-	waiting map[uint64]request
 
 	open      shards.Quota
 	answering chan struct{} // has an element for each further Question that may run
@@ -58,10 +52,9 @@ type Asker struct {
 }
 
 // New returns the Asker of a node.
-func New(c clock.Clock, w *clock.Waits, p *peers.Peers, onQuestion func(*Question) bool) *Asker {
-	a := &Asker{clock: c, waits: w, peers: p, onQuestion: onQuestion}
-	a.last = p.Self.StartID // an answer to the previous process must not fit
-	a.waiting, a.answering = map[uint64]request{}, make(chan struct{}, answeringMax)
+func New(rounds *round.Table, w *clock.Waits, p *peers.Peers, onQuestion func(*Question) bool) *Asker {
+	a := &Asker{rounds: rounds, waits: w, peers: p, onQuestion: onQuestion}
+	a.answering = make(chan struct{}, answeringMax)
 	a.open.SetMax(questionsMax)
 	for range answeringMax {
 		a.answering <- struct{}{}
@@ -69,81 +62,39 @@ func New(c clock.Clock, w *clock.Waits, p *peers.Peers, onQuestion func(*Questio
 	return a
 }
 
-// request is a request that waits for its answer.
-type request struct {
-	to      nodeset.ID
-	answers chan<- answer // has space for it
-}
-
-// answer is the end of a request. data is nil after a refusal.
-type answer struct {
-	from nodeset.ID
-	data []byte
-}
+// answer is the data of an answer, or nil after a refusal.
+type answer []byte
 
 // Ask sends each of some peers its request, calls meanwhile, and then waits for up to Wait. Both maps are by the id of the
-// node. A node that does not answer is missing in the result. Ask does not wait for nodes that are known to be silent, or too
-// old. It must not be called in a Hold, unless there are no requests.
+// node. A node that does not answer is missing in the result. Ask does not wait for nodes that are known to be silent.
+// It must not be called in a TxLock, unless there are no requests.
 func (a *Asker) Ask(requests map[string][]byte, meanwhile func()) map[string][]byte {
-	deadline := a.waits.DeadlineIn(Wait)
-	answers, open := make(chan answer, len(requests)), map[nodeset.ID]string{}
-	for _, name := range slices.Sorted(maps.Keys(requests)) {
-		to, data := peers.ParseID(name), requests[name]
-		if !a.mayAnswer(to) {
-			continue
-		}
-		number := a.begin(request{to, answers})
-		defer a.end(to, number)
-		if a.postAsk(to, opRequest, number, data, deadline) {
-			open[to] = name
-		}
-	}
-	meanwhile()
-	return a.awaitAnswers(open, answers, deadline)
+	return a.AskWithin(Wait, requests, meanwhile)
 }
 
-// awaitAnswers waits for the answers of the nodes in open, which has their ids as text.
-func (a *Asker) awaitAnswers(open map[nodeset.ID]string, answers chan answer, deadline clock.Deadline) map[string][]byte {
-	got := make(map[string][]byte, len(open))
-	for len(open) > 0 {
-		if m, ok := clock.ReceiveBy(a.waits.DeadlineIn(askRecheck), answers); ok {
-			if name, awaited := open[m.from]; awaited && m.data != nil {
-				got[name] = m.data
-			}
-			delete(open, m.from)
-		} else if len(answers) == 0 {
-			maps.DeleteFunc(open, func(id nodeset.ID, _ string) bool { return !a.peers.Links.State(id).Up || deadline.Passed() })
+// AskWithin is Ask with a shorter wait.
+func (a *Asker) AskWithin(wait time.Duration, requests map[string][]byte, meanwhile func()) map[string][]byte {
+	var to nodeset.Set
+	names := make(map[uint16]string, len(requests))
+	for name := range requests {
+		if peer := a.peers.Sender(peers.ParseID(name)); peer != nil {
+			to, names[peer.Number] = to.With(peer.Number), name
+		}
+	}
+	deadline := a.waits.DeadlineIn(wait)
+	send := func(number uint64, node uint16) bool {
+		return a.postAsk(peers.ParseID(names[node]), opRequest, number, requests[names[node]], deadline)
+	}
+	r := round.Open[answer](a.rounds, round.Question{To: to, Send: send, Wait: wait.Milliseconds()})
+	meanwhile()
+	r.Await()
+	got := make(map[string][]byte, len(requests))
+	for _, m := range r.Take() {
+		if m.Value != nil {
+			got[names[m.From]] = m.Value
 		}
 	}
 	return got
-}
-
-// mayAnswer reports whether it is worth asking a peer.
-func (a *Asker) mayAnswer(id nodeset.ID) bool {
-	link := a.peers.Links.State(id)
-	silent := link.PingSent != 0 && a.clock.Now()-link.PingSent > Wait.Milliseconds()
-	return link.Up && !silent
-}
-
-// begin notes a request, and returns its number.
-func (a *Asker) begin(r request) uint64 {
-	a.mu.Lock()
-	defer a.mu.Unlock()
-	a.last++
-	a.waiting[a.last] = r
-	return a.last
-}
-
-// end forgets a request to a node, and returns the channel for its answer: nil if there is no such request.
-func (a *Asker) end(to nodeset.ID, number uint64) chan<- answer {
-	a.mu.Lock()
-	defer a.mu.Unlock()
-	r := a.waiting[number]
-	if r.to != to {
-		return nil
-	}
-	delete(a.waiting, number)
-	return r.answers
 }
 
 // postAsk sends a message, and reports whether it did. It waits until deadline for a link that has space, so that large
@@ -179,8 +130,8 @@ func (a *Asker) Receive(from nodeset.ID, payload []byte) error {
 		data = append([]byte{}, payload[askHead:]...)
 	}
 	if op != opRequest {
-		if answers := a.end(from, number); answers != nil {
-			answers <- answer{from, data}
+		if peer := a.peers.Sender(from); peer != nil {
+			round.Deliver(a.rounds, number, peer.Number, answer(data))
 		}
 		return nil
 	}

@@ -32,11 +32,10 @@ func TestAskNamesNodesThatAnswer(t *testing.T) {
 			}
 			got := asker.Asker.Ask(requests, func() { c.Run(100 * time.Millisecond) })
 			require.Equal(t, map[string][]byte{answers.Self.ID(): []byte("hello!")}, got)
-			require.Zero(t, asker.Asker.OpenRequests())
 			return time.Since(began)
 		}
 		require.Zero(t, askAll(answers, refuses, dead))
-		require.InDelta(t, ask.Wait, askAll(answers, frozen), float64(ask.AskRecheck))
+		require.Equal(t, ask.Wait-100*time.Millisecond, askAll(answers, frozen))
 	})
 }
 

@@ -2,8 +2,4 @@ package ask
 
 // The tests run whole nodes, so they are outside of the package. This file shows them what else they need.
 
-const AskRecheck = askRecheck
-
 func (a *Asker) OnQuestion(do func(*Question) bool) { a.onQuestion = do }
-
-func (a *Asker) OpenRequests() int { return len(a.waiting) }

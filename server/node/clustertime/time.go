@@ -7,10 +7,10 @@ import (
 	"sync/atomic"
 
 	"github.com/disqo/disqo/cluster/admission"
+	"github.com/disqo/disqo/cluster/skew"
 	"github.com/disqo/disqo/server/node/clock"
 	"github.com/disqo/disqo/server/node/peers"
 	"github.com/disqo/disqo/server/node/shards"
-	"github.com/disqo/disqo/server/skew"
 	"github.com/disqo/disqo/store"
 	"github.com/disqo/disqo/store/nodeset"
 	"github.com/disqo/disqo/store/planted"
@@ -96,7 +96,7 @@ func (c *Time) Compare(now int64) {
 		c.shards.OnEach(func(s *store.Shard, _ int64, _ *store.Effects) { s.SetClusterAhead(ahead) })
 	}
 	c.compared.Store(compared)
-	nodes := peers.Working(v).Minus(c.peers.Linking(now))
+	nodes := v.Responsive().Minus(c.peers.Linking(now))
 	for number := range nodes.Minus(c.asked).Each {
 		c.postClock(number, wire.Clock{Asked: c.clock.Now()})
 	}

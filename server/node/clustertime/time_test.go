@@ -8,8 +8,8 @@ import (
 
 	"github.com/disqo/disqo/server/node/nodetest"
 	"github.com/disqo/disqo/server/node/peers"
+	"github.com/disqo/disqo/server/node/schedule"
 	"github.com/disqo/disqo/server/node/shards"
-	"github.com/disqo/disqo/server/schedule"
 	"github.com/disqo/disqo/store"
 	"github.com/disqo/disqo/store/jobid"
 )

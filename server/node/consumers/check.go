@@ -4,7 +4,7 @@ import (
 	"maps"
 	"slices"
 
-	"github.com/disqo/disqo/server/node/peers"
+	"github.com/disqo/disqo/server/node/ownercall"
 	"github.com/disqo/disqo/store"
 	"github.com/disqo/disqo/store/nodeset"
 	"github.com/disqo/disqo/store/wire"
@@ -32,8 +32,8 @@ func (cs *Consumers) Upkeep(now int64) {
 			continue
 		}
 		cs.nextCheck += int64(len(leases) / leasesPerMilli)
-		cs.check(leases)
-		for node := range peers.Working(cs.peers.View()).Each {
+		cs.check(nodeset.Self, leases)
+		for node := range cs.peers.View().Responsive().Each {
 			if theirs := leasesAt(cs.peers.Link(node).Boot, leases); len(theirs) > 0 {
 				cs.peers.Send(nodeset.Of(node), wire.KindCommand, theirs.Append, nil)
 			}
@@ -54,21 +54,21 @@ func leasesAt(startID uint64, all []wire.TiedLease) (found wire.LeaseCheck) {
 // Receive handles the wire.LeaseCheck of another node.
 //
 // Invariant: it gives back only jobs of this process's connections, and none that an open connection has got or may still get.
-func (cs *Consumers) Receive(payload []byte) error {
+func (cs *Consumers) Receive(from uint16, payload []byte) error {
 	leases, err := wire.DecodeLeaseCheck(payload)
-	cs.check(leases)
+	cs.check(from, leases)
 	return err
 }
 
-// check gives back the jobs that no worker has. A node without a majority leaves that to a later check.
-func (cs *Consumers) check(leases []wire.TiedLease) {
+// check gives back those jobs of a holder that no worker has. A node without a majority leaves that to a later check.
+func (cs *Consumers) check(holder uint16, leases []wire.TiedLease) {
 	if cs.peers.View().Minority {
 		return
 	}
 	blameless, crashed := cs.abandoned(leasesAt(cs.peers.Self.StartID, leases))
-	cs.errands.ReturnBlameless(blameless)
+	cs.ownerCalls.ReturnListed(holder, blameless, ownercall.Blameless())
 	for _, worker := range slices.Sorted(maps.Keys(crashed)) {
-		cs.errands.ReturnCrashed(crashed[worker], worker)
+		cs.ownerCalls.ReturnListed(holder, crashed[worker], ownercall.CrashOf(worker))
 	}
 }
 

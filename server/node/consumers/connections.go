@@ -5,7 +5,7 @@ import (
 	"sync"
 
 	"github.com/disqo/disqo/server/node/clock"
-	"github.com/disqo/disqo/server/node/errand"
+	"github.com/disqo/disqo/server/node/ownercall"
 	"github.com/disqo/disqo/server/node/peers"
 	"github.com/disqo/disqo/server/node/shards"
 	"github.com/disqo/disqo/store/wire"
@@ -31,10 +31,10 @@ const (
 
 // Consumers knows the connections of this node that leases may name. It is safe for concurrent use.
 type Consumers struct {
-	clock   clock.Clock
-	peers   *peers.Peers
-	shards  *shards.Shards
-	errands *errand.Errands
+	clock      clock.Clock
+	peers      *peers.Peers
+	shards     *shards.Shards
+	ownerCalls *ownercall.Calls
 
 	nextCheck int64 // milliseconds; only Upkeep uses it
 
@@ -52,8 +52,8 @@ type connection struct {
 }
 
 // New returns the Consumers of a node.
-func New(c clock.Clock, p *peers.Peers, ss *shards.Shards, es *errand.Errands) *Consumers {
-	return &Consumers{clock: c, peers: p, shards: ss, errands: es, known: map[wire.Consumer]connection{}}
+func New(c clock.Clock, p *peers.Peers, ss *shards.Shards, es *ownercall.Calls) *Consumers {
+	return &Consumers{clock: c, peers: p, shards: ss, ownerCalls: es, known: map[wire.Consumer]connection{}}
 }
 
 // Open returns the name for a connection. Close must follow.

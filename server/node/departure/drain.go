@@ -25,10 +25,10 @@ func (d *Departure) SetLeaving(on bool) {
 
 // DrainStep gives some jobs to other nodes if this one leaves.
 func (d *Departure) DrainStep() {
-	if since := d.since.Load(); since == 0 || d.clock.Now()-since < drainDelay {
+	if since := d.since.Load(); since == 0 || d.clock.Now()-since < drainDelay || d.peers.View().NeedsLeavers {
 		return
 	}
-	for visited := 0; visited < drainPerTurn && !d.peers.View().Linked.Empty(); visited += drainBatch {
+	for visited := 0; visited < drainPerTurn && !d.peers.View().Available().Empty(); visited += drainBatch {
 		sh := d.shards.All()[d.shard]
 		err := d.shards.Apply(sh, shards.ForJobs(drainBatch), &shards.AOFPos{}, func(s *store.Shard, now int64, fx *store.Effects) {
 			d.pos = s.Drain(now, d.pos, drainBatch, fx)

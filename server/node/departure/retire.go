@@ -10,6 +10,7 @@ import (
 	"github.com/disqo/disqo/server/node/clock"
 	"github.com/disqo/disqo/server/node/peers"
 	"github.com/disqo/disqo/server/node/recovery"
+	"github.com/disqo/disqo/server/node/round"
 	"github.com/disqo/disqo/server/node/shards"
 	"github.com/disqo/disqo/store"
 	"github.com/disqo/disqo/store/nodeset"
@@ -37,6 +38,7 @@ type Departure struct {
 	node     Node
 	clock    clock.Clock
 	peers    *peers.Peers
+	rounds   *round.Table
 	shards   *shards.Shards
 	recovery *recovery.Recovery
 
@@ -57,8 +59,8 @@ type Departure struct {
 }
 
 // New returns the Departure of a node.
-func New(n Node, c clock.Clock, p *peers.Peers, ss *shards.Shards, rc *recovery.Recovery) *Departure {
-	return &Departure{node: n, clock: c, peers: p, shards: ss, recovery: rc}
+func New(n Node, c clock.Clock, p *peers.Peers, rounds *round.Table, ss *shards.Shards, rc *recovery.Recovery) *Departure {
+	return &Departure{node: n, clock: c, peers: p, rounds: rounds, shards: ss, recovery: rc}
 }
 
 // handOverRound says how far a round is.
@@ -163,8 +165,11 @@ func (d *Departure) awaitsLink() bool {
 	}
 	if !down {
 		d.brokeAt = 0
-	} else if d.brokeAt = cmp.Or(d.brokeAt, now); now-d.brokeAt < rollCallWait {
-		return true
+	} else {
+		d.brokeAt = cmp.Or(d.brokeAt, now)
+		if now-d.brokeAt < rollCallWait {
+			return true
+		}
 	}
 	if sessions != d.sessions && d.keys.Attempt > 0 {
 		d.keys.NextAttempt(d.keys.Nodes)

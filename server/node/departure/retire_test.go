@@ -147,7 +147,7 @@ func TestAtMostOnceJobForANodeThatStops(t *testing.T) {
 	for _, before := range []bool{true, false} {
 		c := newLoggedCluster(t, 2)
 		stays, stops := c.Nodes[0], c.Nodes[1]
-		ticket, err := stops.Queues.Block([][]byte{[]byte("q")}, store.Taking{}, nodetest.Consumer{})
+		ticket, err := stops.Queues.Block([][]byte{[]byte("q")}, store.FetchOptions{}, nodetest.Consumer{})
 		require.NoError(t, err)
 		c.Run(time.Second)
 		stops.Queues.Unblock(ticket)
@@ -156,7 +156,8 @@ func TestAtMostOnceJobForANodeThatStops(t *testing.T) {
 		if before {
 			nodetest.Add(t, stays.Node, once)
 		}
-		if stop(c, stops); !before {
+		stop(c, stops)
+		if !before {
 			stops.Stopped = false // its link is still up
 			stays.UpdateView()
 			nodetest.Add(t, stays.Node, once)

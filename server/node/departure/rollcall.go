@@ -1,10 +1,11 @@
 package departure
 
 import (
+	"cmp"
 	"sync"
 	"time"
 
-	"github.com/disqo/disqo/server/node/peers"
+	"github.com/disqo/disqo/server/node/round"
 	"github.com/disqo/disqo/store"
 	"github.com/disqo/disqo/store/nodeset"
 	"github.com/disqo/disqo/store/wire"
@@ -18,45 +19,53 @@ import (
 // node refuses or passes on each of them before it ends, and no at-most-once job is lost between the two.
 
 const (
-	rollCallAgain = 200                   // milliseconds until a silent peer is asked again
-	rollCallWait  = 2000                  // milliseconds after which the node goes on without an answer
-	rollCallHead  = 50 * time.Millisecond // see awaitRollCall
+	rollCallWait = 2000                  // milliseconds after which the node goes on without an answer
+	rollCallHead = 50 * time.Millisecond // see awaitRollCall
 )
 
-// rollCall has the answers of the peers.
+// rollCall has the answers of the peers. A late answer still counts, because it gives the jobs another place to go.
 type rollCall struct {
+	// Only for the goroutine of HandOver.
+	open  *round.Round[present] // nil: the call has not begun
+	until int64                 // the deadline of the call's first round
+
 	mu       sync.Mutex
-	round    uint8
-	beganAt  int64       // of the round, ms; 0: it has not begun
-	askedAt  int64       // ms
-	answered nodeset.Set // in this round
+	serial   uint8       // of this call; STOP has no space for the number of a round
+	number   uint64      // of the round that has asked last
+	answered nodeset.Set // in this call
 	stay     nodeset.Set // by their latest answers
-	asked    nodeset.Set // in any round
-	stopping nodeset.Set // by an answer in any round
+	asked    nodeset.Set // in any call
+	stopping nodeset.Set // by an answer in any call
 }
+
+// present is the answer that a round of the roll call awaits.
+type present struct{}
 
 // callRoll asks the peers that have not answered. It returns those that stay, and whether it has waited long enough for
 // the rest.
 func (d *Departure) callRoll() (stay nodeset.Set, over bool) {
 	d.node.UpdateView()
-	r, v, now := &d.roll, d.peers.View(), d.clock.Now()
-	all := peers.Working(v)
+	r, v := &d.roll, d.peers.View()
 	r.mu.Lock()
-	if r.beganAt == 0 {
-		r.beganAt = now
-	}
-	round, silent := r.round, all.Minus(r.answered)
-	due := !silent.Empty() && now-r.askedAt >= rollCallAgain
-	if due {
-		r.askedAt, r.asked = now, r.asked.Or(silent)
-	}
-	stay, over = r.stay.And(v.Reachable), silent.Empty() || now-r.beganAt >= rollCallWait
+	serial, missing, stay := r.serial, v.Known.Minus(r.answered), r.stay.And(v.Reachable)
 	r.mu.Unlock()
-	if due {
-		d.shards.AwaitChanges()
-		d.shards.ApplyUnlogged(d.shards.All()[0], func(s *store.Shard, _ int64, fx *store.Effects) { s.AskWhoStays(silent, round, fx) })
+	if r.open == nil || r.open.Over() {
+		send := func(number uint64, to uint16) bool { return d.askWhetherStays(serial, number, to) }
+		r.open = round.Open[present](d.rounds, round.Question{To: missing, Send: send, Repeat: true, Wait: rollCallWait})
+		r.until = cmp.Or(r.until, r.open.Deadline())
 	}
-	return stay, over
+	return stay, missing.And(round.Answering(v)).Empty() || d.clock.Now() >= r.until
+}
+
+// askWhetherStays sends STOP behind the messages of all changes that have begun.
+func (d *Departure) askWhetherStays(serial uint8, number uint64, to uint16) bool {
+	r := &d.roll
+	r.mu.Lock()
+	r.number, r.asked = max(r.number, number), r.asked.With(to)
+	r.mu.Unlock()
+	d.shards.AwaitChanges()
+	d.shards.ApplyUnlogged(d.shards.All()[0], func(s *store.Shard, _ int64, fx *store.Effects) { s.AskWhoStays(nodeset.Of(to), serial, fx) })
+	return true
 }
 
 // awaitRollCall gives the peers a moment to answer. That saves HandOver a round over all jobs.
@@ -84,9 +93,11 @@ func (r *rollCall) stoppers() nodeset.Set {
 
 // repeat makes callRoll ask all peers again. Those that stay then have read everything that was sent before.
 func (r *rollCall) repeat() {
+	r.open.Close()
+	r.open, r.until = nil, 0
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	r.round, r.beganAt, r.askedAt, r.answered = r.round+1, 0, 0, nodeset.Set{}
+	r.serial, r.answered = r.serial+1, nodeset.Set{}
 }
 
 // AnswerRollCall forgets that a peer which stops needs jobs, and tells it whether this node stays.
@@ -99,15 +110,17 @@ func (d *Departure) AnswerRollCall(from uint16, m *wire.Stopping) {
 
 // ReceiveStaying takes an answer.
 //
-// Invariant: only answers to the present round count, because only they prove that the peer has read what was sent before.
+// Invariant: only answers to the present call count, because only they prove that the peer has read what was sent before.
 func (d *Departure) ReceiveStaying(from uint16, m *wire.Staying) {
 	r := &d.roll
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if r.beganAt == 0 || m.Round != r.round {
+	if !r.asked.Has(from) || m.Round != r.serial {
 		return
 	}
-	if r.answered, r.stay = r.answered.With(from), r.stay.Without(from); m.Stays {
+	round.Deliver(d.rounds, r.number, from, present{})
+	r.answered, r.stay = r.answered.With(from), r.stay.Without(from)
+	if m.Stays {
 		r.stay = r.stay.With(from)
 	} else {
 		r.stopping = r.stopping.With(from)

@@ -22,13 +22,13 @@ import (
 // The shard refuses a job that no consumer needs, unless its sender stops. Such a job is a new copy like any other.
 
 const (
-	handoverReserveBytes = 4 << 20 // the reserve; the last job may exceed it
-	handoverReserveJobs  = 4096
-	handoverLeewayShare  = 4 // the reserve is at most this part of the space that a full AOF keeps for acknowledgements
+	reserveBytes        = 4 << 20 // the reserve; the last job may exceed it
+	reserveJobs         = 4096
+	handoverLeewayShare = 4 // the reserve is at most this part of the space that a full AOF keeps for acknowledgements
 )
 
-// handoverReserve has the jobs that were taken from the reserve, and may not be done yet.
-type handoverReserve struct {
+// reserve has the jobs that were taken from the reserve, and may not be done yet.
+type reserve struct {
 	mu    sync.Mutex // taken before the lock of a shard
 	jobs  []reservedJob
 	bytes int
@@ -66,35 +66,41 @@ func (in *Intake) isOrdered(c *wire.Copy) bool {
 	return c.Job.Kind.LeaderServes() || in.rules.Book().For([]byte(c.Job.Queue)).Ordered()
 }
 
-// takeFromReserve is takeHandover for a job that needs the reserve.
+// takeFromReserve accepts a YOURJOB at the expense of the bounded reserve, and reports whether the job was taken.
 func (in *Intake) takeFromReserve(sh *shards.Shard, from uint16, e wire.Envelope, need shards.Reservation) bool {
-	limit := handoverReserveBytes
+	limit := reserveBytes
 	if j := in.shards.Journal(); j != nil {
 		limit = min(limit, int(j.Log.Sizes().Leeway/handoverLeewayShare))
 	}
 	if need.Bytes <= limit {
 		need.Class = aof.Urgent
 	}
-	r := &in.handoverReserve
+	return in.handovers.take(reservedJob{e.ID, need.Bytes}, limit, in.hasFinished, func() bool {
+		taken, _ := in.receiveCopy(sh, from, e, need, false)
+		return taken
+	})
+}
+
+// take returns the result of receive, or false if the reserve has reached limit bytes.
+func (r *reserve) take(job reservedJob, limit int, finished func(*jobid.ID) bool, receive func() bool) bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if r.usedUp(limit) {
-		r.release(in.hasFinished)
+		r.release(finished)
 	}
 	if r.usedUp(limit) {
 		return false
 	}
-	r.jobs, r.bytes = append(r.jobs, reservedJob{e.ID, need.Bytes}), r.bytes+need.Bytes
-	taken, _ := in.receiveCopy(sh, from, e, need, false)
-	return taken
+	r.jobs, r.bytes = append(r.jobs, job), r.bytes+job.bytes
+	return receive()
 }
 
-func (r *handoverReserve) usedUp(limit int) bool {
-	return r.bytes >= limit || len(r.jobs) >= handoverReserveJobs
+func (r *reserve) usedUp(limit int) bool {
+	return r.bytes >= limit || len(r.jobs) >= reserveJobs
 }
 
 // release gives back the space of finished jobs.
-func (r *handoverReserve) release(finished func(*jobid.ID) bool) {
+func (r *reserve) release(finished func(*jobid.ID) bool) {
 	r.jobs = slices.DeleteFunc(r.jobs, func(j reservedJob) bool {
 		if !finished(&j.id) {
 			return false

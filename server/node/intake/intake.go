@@ -2,6 +2,7 @@ package intake
 
 import (
 	"github.com/disqo/disqo/aof"
+	"github.com/disqo/disqo/server/node/admission"
 	"github.com/disqo/disqo/server/node/peers"
 	"github.com/disqo/disqo/server/node/rulebook"
 	"github.com/disqo/disqo/server/node/shards"
@@ -19,15 +20,16 @@ type Leader interface {
 type Intake struct {
 	peers  *peers.Peers
 	shards *shards.Shards
+	gate   admission.Gate
 	rules  *rulebook.Rules
 	leader Leader
 
-	handoverReserve handoverReserve
+	handovers, followUps reserve // for the jobs that the node takes above maxmemory
 }
 
 // New returns the Intake of a node.
-func New(p *peers.Peers, ss *shards.Shards, rules *rulebook.Rules, l Leader) *Intake {
-	return &Intake{peers: p, shards: ss, rules: rules, leader: l}
+func New(p *peers.Peers, ss *shards.Shards, gate admission.Gate, rules *rulebook.Rules, l Leader) *Intake {
+	return &Intake{peers: p, shards: ss, gate: gate, rules: rules, leader: l}
 }
 
 // Receive lets a shard receive a message, or refuse it if the node has no space for what it asks.
@@ -46,10 +48,7 @@ func (in *Intake) takeMessage(sh *shards.Shard, from uint16, e wire.Envelope) (t
 		if m.ForLeader && in.leader.Leads() {
 			return in.takeElement(sh, from, e, &m.Copy)
 		}
-		if !in.peers.Self.Leaving() && in.shards.MemoryLevel() == 0 {
-			taken, _ = in.receiveCopy(sh, from, e, forCopy(&m.Copy), false)
-		}
-		return taken
+		return in.takesCopies() && in.takeCopy(sh, from, e, &m.Copy)
 	case *wire.YourJob:
 		return in.takeHandover(sh, from, e, m)
 	}
@@ -57,20 +56,64 @@ func (in *Intake) takeMessage(sh *shards.Shard, from uint16, e wire.Envelope) (t
 	return ok && in.shards.Apply(sh, need, &shards.AOFPos{}, func(s *store.Shard, now int64, fx *store.Effects) { _ = s.Receive(now, from, e, fx) }) == nil
 }
 
+// takeCopy lets a shard receive a REPLJOB, if the node has space for the job.
+func (in *Intake) takeCopy(sh *shards.Shard, from uint16, e wire.Envelope, c *wire.Copy) (taken bool) {
+	need := forCopy(c)
+	receive := func() bool {
+		taken, _ := in.receiveCopy(sh, from, e, need, false)
+		return taken
+	}
+	cause := in.gate.CheckCopy(c.Job.Queue, store.ElementCost(len(c.Job.Body)), classOf(c))
+	if cause == admission.None {
+		return receive()
+	}
+	return c.Reserve && cause == admission.Memory && in.followUps.take(reservedJob{e.ID, need.Bytes}, reserveBytes, in.hasFinished, receive)
+}
+
+func classOf(c *wire.Copy) admission.Class {
+	if c.Reserve {
+		return admission.FollowUp
+	}
+	return admission.New
+}
+
+// takesCopies reports whether this node stays, or leaves but is still needed for a majority.
+func (in *Intake) takesCopies() bool {
+	self := &in.peers.Self
+	if !self.Leaving() {
+		return true
+	}
+	return !self.Ending() && in.peers.View().NeedsLeavers
+}
+
 // receiveCopy lets a shard receive a message that brings a job: with onlyHeld, a YOURJOB whose body the shard has already.
 // An error says that the AOF has no space.
 //
-// Invariant: no job arrives after the node has begun to leave. Only the shard's lock makes that certain.
+// Invariant: no job arrives after the node has stopped taking copies. Only the shard's lock makes that certain.
 func (in *Intake) receiveCopy(sh *shards.Shard, from uint16, e wire.Envelope, need shards.Reservation, onlyHeld bool) (taken bool, err error) {
 	err = in.shards.Apply(sh, need, &shards.AOFPos{}, func(s *store.Shard, now int64, fx *store.Effects) {
-		if taken = !in.peers.Self.Leaving(); taken && onlyHeld {
+		taken = in.takesCopies()
+		if taken && onlyHeld {
 			taken = s.HasBody(&e.Message.(*wire.YourJob).Copy)
 		}
 		if taken {
-			_ = s.Receive(now, from, e, fx) // the shard itself tells the sender if it does not take the job
+			_ = in.storeJob(s, now, from, e, fx) // the shard itself tells the sender if it does not take the job
 		}
 	})
 	return taken, err
+}
+
+// storeJob passes a message with a job to a locked shard, and tells the gate how much memory a handover has taken.
+func (in *Intake) storeJob(s *store.Shard, now int64, from uint16, e wire.Envelope, fx *store.Effects) error {
+	m, isHandover := e.Message.(*wire.YourJob)
+	if !isHandover || !in.gate.Fair() || in.gate.Ample(0) {
+		return s.Receive(now, from, e, fx)
+	}
+	queue := []byte(m.Job.Queue)
+	before := s.QueueMemory(queue).Jobs
+	err := s.Receive(now, from, e, fx)
+	in.gate.NoteHandover(m.Job.Queue, max(0, s.QueueMemory(queue).Jobs-before))
+	return err
 }
 
 // spaceFor returns what a message without a job may write to the AOF. ok is false if this node has no memory for it.
@@ -78,7 +121,7 @@ func (in *Intake) spaceFor(message wire.Message) (need shards.Reservation, ok bo
 	need, ok = shards.ForJobs(1), true
 	switch m := message.(type) {
 	case *wire.NeedJobs:
-		need = shards.ForJobs(store.MostGiven)
+		need = shards.ForJobs(store.MaxGiven)
 	case *wire.Pause:
 		need.Bytes += 3 * len(m.Queue) // the pause of this node, and the two notes of the entry
 		ok = len(m.Queue) <= store.LongName || in.shards.MemoryLevel() == 0
@@ -113,7 +156,11 @@ func (in *Intake) spaceFor(message wire.Message) (need shards.Reservation, ok bo
 
 // forCopy returns the reservation for a job that a peer sends.
 func forCopy(c *wire.Copy) shards.Reservation {
-	return shards.Reservation{Bytes: store.CopySize(c) + aof.RecordOverhead + shards.ChangeSize + len(c.Job.Queue), Class: aof.Ordinary}
+	need := shards.Reservation{Bytes: store.CopySize(c) + aof.RecordOverhead + shards.ChangeSize + len(c.Job.Queue), Class: classOf(c).OnDisk()}
+	if c.Failure != nil {
+		need.Bytes += shards.ForFailure(c.Failure).Bytes
+	}
+	return need
 }
 
 func resultSize(end *wire.End) int {
@@ -174,15 +221,17 @@ func (in *Intake) takeAll(sh *shards.Shard, from uint16, batch []wire.Envelope) 
 		if m, isCopy := batch[i].Message.(*wire.ReplJob); isCopy {
 			one, ok, need.Class, bringsJobs = forCopy(&m.Copy), !m.ForLeader, aof.Ordinary, true
 		}
-		if need.Bytes += one.Bytes; !ok {
+		need.Bytes += one.Bytes
+		if !ok {
 			return false
 		}
 	}
-	if bringsJobs && !in.shards.StaysAmple(int64(need.Bytes)) {
+	if bringsJobs && !in.gate.Ample(int64(need.Bytes)) {
 		return false
 	}
 	err := in.shards.Apply(sh, need, &shards.AOFPos{}, func(s *store.Shard, now int64, fx *store.Effects) {
-		if taken = !bringsJobs || !in.peers.Self.Leaving(); !taken {
+		taken = !bringsJobs || in.takesCopies()
+		if !taken {
 			return
 		}
 		for i := range batch {

@@ -38,7 +38,7 @@ type task struct {
 	question wire.Gather
 	shard    int
 	pos      int64
-	unsent   []string // the rest of the answer to a census
+	unsent   []string // the rest of the answer to a key listing
 }
 
 // mayAsk reports whether a node may ask this one.
@@ -114,7 +114,8 @@ func (l *Leader) answerStep() (worked, waits bool) {
 			return true
 		}
 		done, went := l.taskStep(t, passes, sends)
-		if worked = worked || went; done {
+		worked = worked || went
+		if done {
 			l.sendChangeCounts(t)
 			l.sendAnswered(t, l.shards.Journal())
 		}
@@ -159,7 +160,7 @@ func (l *Leader) yield(t *task) bool {
 	var left, inUse [][]byte
 	for _, name := range t.question.Names {
 		done := true // also if the AOF has no space
-		_ = l.shards.Apply(l.shards.ByQueue(name), shards.ForJobs(store.MostGiven), &shards.AOFPos{}, func(s *store.Shard, now int64, fx *store.Effects) {
+		_ = l.shards.Apply(l.shards.ByQueue(name), shards.ForJobs(store.MaxGiven), &shards.AOFPos{}, func(s *store.Shard, now int64, fx *store.Effects) {
 			done = s.Yield(now, name, t.question.Keep, fx) && !slices.ContainsFunc(fx.Outbox.Mail, func(m store.Mail) bool { return m.Safe })
 			if !done && l.peers.Self.Ending() {
 				t.askedAt = now // the jobs are still to be given away
@@ -196,7 +197,7 @@ func (l *Leader) nameQueues(t *task) {
 	}
 }
 
-// nameSelected passes the next names of a census to add, until that returns false.
+// nameSelected passes the next names of a key listing to add, until that returns false.
 func (l *Leader) nameSelected(t *task, add func(name string) bool) {
 	if t.unsent == nil {
 		l.shards.Selected(shards.ParseSelection(t.question.Names), func(name string) { t.unsent = append(t.unsent, name) })
@@ -268,7 +269,8 @@ func (l *Leader) sendWanted() bool {
 	if len(a.wanted) == 0 || ids == nil {
 		return false
 	}
-	if a.wanted[0] = ids; len(ids) == 0 {
+	a.wanted[0] = ids
+	if len(ids) == 0 {
 		a.wanted[0], a.wanted = nil, a.wanted[1:]
 	}
 	return true
@@ -279,7 +281,7 @@ func (l *Leader) sendWanted() bool {
 func (l *Leader) passMisplaced() (more, later bool) {
 	for _, sh := range l.shards.All() {
 		if sh.HasMisplaced() {
-			_ = l.shards.Apply(sh, shards.ForJobs(store.MostGiven), &shards.AOFPos{}, func(s *store.Shard, now int64, fx *store.Effects) {
+			_ = l.shards.Apply(sh, shards.ForJobs(store.MaxGiven), &shards.AOFPos{}, func(s *store.Shard, now int64, fx *store.Effects) {
 				more = s.PassMisplaced(now, fx) || more
 				later = later || s.AwaitsSlowLeader()
 			})

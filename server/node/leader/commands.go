@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"github.com/disqo/disqo/replication"
-	"github.com/disqo/disqo/server/forward"
+	"github.com/disqo/disqo/replication/forward"
 	"github.com/disqo/disqo/server/node/peers"
 	"github.com/disqo/disqo/store"
 	"github.com/disqo/disqo/store/jobid"
@@ -23,7 +23,7 @@ func (l *Leader) Leads() bool {
 // IsSilent reports whether the node follows a leader whose link does not answer.
 func (l *Leader) IsSilent() bool {
 	v := l.peers.View()
-	return v.Role == store.Follower && v.Current.Has(v.Leader) && !v.Linked.Has(v.Leader) && !v.Leavers.Or(v.Congested).Has(v.Leader)
+	return v.Role == store.Follower && v.Connected.Has(v.Leader) && !v.Responsive().Has(v.Leader)
 }
 
 // VacantSince returns since when no leader takes the commands of this node, in milliseconds; 0 if one does.
@@ -43,7 +43,8 @@ func (l *Leader) Enter() bool {
 	if l.thawed.Load() || l.clock.Now()-l.checkedAt.Load() > peers.MinFreeze {
 		l.node.UpdateView()
 	}
-	if l.running.Add(1); l.peers.View().Role != store.Leader {
+	l.running.Add(1)
+	if l.peers.View().Role != store.Leader {
 		l.Leave()
 		return false
 	}
@@ -120,11 +121,11 @@ func (l *Leader) BeginResigning() {
 // Resigned reports whether no list depends on this node any more: another leader has them, or no peer can take them.
 func (l *Leader) Resigned() bool {
 	v := l.peers.View()
-	handedOver := !l.unsettled.Load() && l.streams.Guests() == 0
-	return handedOver || v.Role == store.Standalone || l.Leads() || v.Linked.Or(v.Congested).Empty() || l.sick.Load()
+	handedOver := !l.unsettled.Load() && l.streams.Accepted() == 0
+	return handedOver || v.Role == store.Standalone || l.Leads() || v.Available().Or(v.Congested).Empty() || l.sick.Load()
 }
 
-// Resign is BeginResigning, and waits until the node has resigned or ctx ends.
+// Resign gives up the lead, and waits until the node has resigned or ctx ends.
 func (l *Leader) Resign(ctx context.Context) {
 	l.BeginResigning()
 	tick := time.NewTicker(time.Millisecond)
@@ -138,5 +139,5 @@ func (l *Leader) Resign(ctx context.Context) {
 func (l *Leader) Forwards() bool { return forwards(l.peers.View()) }
 
 func forwards(v *store.View) bool {
-	return v.Role == store.Follower && v.Current.Has(v.Leader) && peers.Working(v).Has(v.Leader)
+	return v.Role == store.Follower && v.Connected.Has(v.Leader) && v.Responsive().Has(v.Leader)
 }

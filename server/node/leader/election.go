@@ -5,9 +5,9 @@ import (
 	"encoding/hex"
 	"slices"
 
-	"github.com/disqo/disqo/server/election"
+	"github.com/disqo/disqo/cluster/election"
+	"github.com/disqo/disqo/cluster/verdict"
 	"github.com/disqo/disqo/server/node/peers"
-	"github.com/disqo/disqo/server/verdict"
 	"github.com/disqo/disqo/store"
 	"github.com/disqo/disqo/store/nodeset"
 	"github.com/disqo/disqo/store/planted"
@@ -74,7 +74,8 @@ func (l *Leader) elect(now int64, old *store.View, d *peers.Draft) (changed bool
 	l.takeRole(&facts, d)
 	v.Starting = l.isStarting(&facts, v.Role)
 	hastened := l.reviewRulesWait(now, v)
-	if v.TookOverAt = old.TookOverAt; changed || v.Role != old.Role {
+	v.TookOverAt = old.TookOverAt
+	if changed || v.Role != old.Role {
 		v.TookOverAt = now
 	}
 	limitsReachable := forwards(v) && !forwards(old) && l.rules.Book().HasLimits()
@@ -94,8 +95,9 @@ func (l *Leader) electionFacts(now int64, v *store.View) election.Facts {
 		f.Timeout = l.peers.Bus.Timeout().Milliseconds()
 	}
 	for _, m := range l.members {
-		if l.reviewPeer(m); m.Up {
-			v.Current = v.Current.With(m.Number)
+		l.reviewPeer(m)
+		if m.Up {
+			v.Connected = v.Connected.With(m.Number)
 		}
 		switch m.Verdict {
 		case verdict.Absent:
@@ -113,29 +115,45 @@ func (l *Leader) electionFacts(now int64, v *store.View) election.Facts {
 		}
 	}
 	if m := l.byID[l.followed]; m != nil {
-		if f.LeaderLives = m.Verdict < verdict.Absent && !m.isInTouch(); !f.LeaderLives {
+		f.LeaderLives = m.Verdict < verdict.Absent && !m.isInTouch()
+		if !f.LeaderLives {
 			l.followed = nodeset.ID{}
 		}
 	}
 	return f
 }
 
-// takeRole says in a view what the node does in the present term.
+// takeRole says in a view what the node does in the present term. A node that has lost its last peer first gathers like any new
+// leader, because it has only copies of the elements.
 func (l *Leader) takeRole(f *election.Facts, d *peers.Draft) {
 	v := d.View
-	switch leads := l.term.leader == f.ID; {
-	case leads && len(l.members) == 0:
+	leads, alone := l.term.leader == f.ID, len(l.members) == 0
+	if v.Minority {
+		l.survivorsBy = f.Now + followerWait
+	}
+	if !alone || v.Minority {
+		l.mustGather = true
+	} else if l.mustGather {
+		l.mustGather = !l.serving && l.HasLists()
+	}
+	switch {
+	case leads && alone && v.Minority:
+		v.Role, l.serving = store.Undecided, false
+		l.gather.endTerm(f.Now, l.members)
+	case leads && !l.mustGather:
 		v.Role, l.serving = store.Standalone, false
 		l.gather.endTerm(f.Now, l.members)
 		l.gather.began = 0
 	case leads:
-		if l.gather.review(f.Now, l.term, l.serving, l.members, v) {
+		if l.gather.review(f.Now, l.term, l.serving, l.members, v) || alone { // without peers, Upkeep does not run
 			l.workSoon()
 		}
+		l.gather.expected = l.gather.expected || l.awaitsSurvivors(f.Now)
 		if v.ByMajority {
 			l.leadByMajority(f.Now, d)
 		}
-		if v.Role = store.Elect; l.serving || planted.Is(planted.EagerLeader) {
+		v.Role = store.Elect
+		if l.serving || planted.Is(planted.EagerLeader) {
 			v.Role = store.Leader
 		}
 		v.Successors = l.election.Successors(f.Peers)
@@ -143,7 +161,8 @@ func (l *Leader) takeRole(f *election.Facts, d *peers.Draft) {
 		v.Role = store.Undecided
 	default:
 		leader := l.byID[l.term.leader]
-		if v.Role, v.Leader = store.Joining, leader.Number; leader.status.Serves {
+		v.Role, v.Leader = store.Joining, leader.Number
+		if leader.status.Serves {
 			v.Role = store.Follower
 		}
 		v.LeaderEnds = leader.status.Fitness == wire.Ending
@@ -166,7 +185,7 @@ func (l *Leader) isStarting(f *election.Facts, role store.Role) bool {
 // leader stay open if it has resigned, because it says which commands it has not run.
 func (l *Leader) aimStreams(v *store.View) (changed bool) {
 	target := uint16(0)
-	if v.Role == store.Follower && v.Current.Has(v.Leader) {
+	if v.Role == store.Follower && v.Connected.Has(v.Leader) {
 		target = v.Leader
 	}
 	if target == l.target {

@@ -4,7 +4,6 @@ import (
 	"slices"
 
 	"github.com/disqo/disqo/server/node/clock"
-	"github.com/disqo/disqo/server/node/peers"
 	"github.com/disqo/disqo/server/node/shards"
 	"github.com/disqo/disqo/store"
 	"github.com/disqo/disqo/store/jobid"
@@ -13,7 +12,7 @@ import (
 )
 
 // The leader gathers the elements of all lists when its term begins, and whenever a follower comes or goes.
-// store/protocol_gather.go says how. This file says when, and how fast.
+// store/internal/protocol/gather.go says how. This file says when, and how fast.
 
 const (
 	followerWait = 2000 // milliseconds for which a new leader waits for peers that do not follow it yet
@@ -104,7 +103,7 @@ func (g *gatherer) endTerm(now int64, members []*member) {
 // disturb is called when messages to or from a peer may be lost.
 func (g *gatherer) disturb(m *member) {
 	for _, r := range g.rounds {
-		r.failed = r.failed || r.waiting.Has(m.Number)
+		r.failed = r.failed || r.wait.Awaited().Has(m.Number)
 	}
 	if m.follows {
 		g.again, g.firstRound = true, g.lastRound+1
@@ -121,12 +120,13 @@ func (g *gatherer) review(now int64, t term, serving bool, members []*member, v 
 	g.answering, g.expected = nodeset.Set{}, false
 	for _, m := range members {
 		follows := m.status != nil && m.status.Leader == t.leader && m.status.Term == t.since
-		inTime := peers.Working(v).Has(m.Number) || !serving && m.Up && !m.Stale
+		inTime := v.Responsive().Has(m.Number) || !serving && m.Up && !m.Stale
 		answers := follows && inTime
 		if answers && !m.answers {
 			g.again, g.firstRound = true, g.lastRound+1
 		}
-		if m.follows, m.answers = follows, answers; answers {
+		m.follows, m.answers = follows, answers
+		if answers {
 			g.answering = g.answering.With(m.Number)
 		} else {
 			g.leaveOut(m.Number)
@@ -147,13 +147,17 @@ func (g *gatherer) review(now int64, t term, serving bool, members []*member, v 
 		v.Gathered = nodeset.Set{}
 	}
 	v.FirstRound, v.Gathering, v.GatheredRules = g.firstRound, g.pass != nil, g.rulesGathered
-	return g.again && g.pass == nil
+	work = g.again && g.pass == nil
+	for _, r := range g.rounds {
+		work = work || r.isIdle()
+	}
+	return work
 }
 
 // leaveOut lets no round wait for a node any more.
 func (g *gatherer) leaveOut(node uint16) {
 	for _, r := range g.rounds {
-		r.waiting = r.waiting.Without(node)
+		r.wait.Drop(node)
 	}
 	if g.pass != nil {
 		g.pass.asked = g.pass.asked.Without(node)
@@ -268,16 +272,17 @@ func (l *Leader) nextRound(ps *pass) {
 	default:
 		ps.step = 0
 	}
-	if ps.wanted = false; ps.step == 0 {
+	ps.wanted = false
+	if ps.step == 0 {
 		if !g.answering.In(ps.asked) && g.givenUp < gatherTries { // a new follower may have delivered what this pass would queue
 			g.pass, g.again, g.givenUp = nil, true, g.givenUp+1
 		}
 		return
 	}
 	ps.round = &Round{wake: l.workSoon}
-	g.open(l.clock.Now(), ps.round, ps.asked)
+	number := l.await(ps.round, ps.asked)
 	for _, m := range l.members {
-		question := &wire.Gather{Step: ps.step, Round: ps.round.number}
+		question := &wire.Gather{Step: ps.step, Round: number}
 		if ps.step == wire.AskAll && m.gathered && ps.tries == 1 {
 			question.Step = wire.AskMisplaced
 		}

@@ -7,12 +7,12 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/disqo/disqo/server/config/rules"
 	"github.com/disqo/disqo/server/node/leader"
 	"github.com/disqo/disqo/server/node/nodetest"
 	"github.com/disqo/disqo/server/node/peers"
 	"github.com/disqo/disqo/server/node/queueing"
 	"github.com/disqo/disqo/server/node/shards"
-	"github.com/disqo/disqo/server/rules"
 	"github.com/disqo/disqo/store"
 )
 
@@ -108,7 +108,8 @@ const orderedJobs = 40
 func stalledHandover(t *testing.T) (c *nodetest.Cluster, old, next *nodetest.Node) {
 	c = nodetest.NewCluster(t, 2)
 	c.Run(8 * time.Second)
-	if old, next = c.Nodes[0], c.Nodes[1]; next.Leader.Leads() {
+	old, next = c.Nodes[0], c.Nodes[1]
+	if next.Leader.Leads() {
 		old, next = next, old
 	}
 	options, err := rules.Parse([]string{"ORDERED"})

@@ -4,10 +4,11 @@ import (
 	"sync"
 	"sync/atomic"
 
-	"github.com/disqo/disqo/server/election"
-	"github.com/disqo/disqo/server/forward"
+	"github.com/disqo/disqo/cluster/election"
+	"github.com/disqo/disqo/replication/forward"
 	"github.com/disqo/disqo/server/node/clock"
 	"github.com/disqo/disqo/server/node/peers"
+	"github.com/disqo/disqo/server/node/round"
 	"github.com/disqo/disqo/server/node/rulebook"
 	"github.com/disqo/disqo/server/node/shards"
 	"github.com/disqo/disqo/store"
@@ -32,23 +33,25 @@ type Recovery interface {
 
 // Options are the options of New. All are required.
 type Options struct {
-	Clock    clock.Clock
-	Alarm    *clock.Alarm
-	Peers    *peers.Peers
-	Shards   *shards.Shards
-	Rules    *rulebook.Rules
-	Recovery Recovery
-	OnChange func()                              // see node.Options.OnLeader
-	OnGuest  func(*forward.Stream) (wake func()) // see node.Options.OnGuest
+	Clock       clock.Clock
+	Alarm       *clock.Alarm
+	Peers       *peers.Peers
+	Rounds      *round.Table
+	Shards      *shards.Shards
+	Rules       *rulebook.Rules
+	Recovery    Recovery
+	OnChange    func()                              // see node.Options.OnLeader
+	OnForwarded func(*forward.Stream) (wake func()) // see node.Options.OnForwarded
 }
 
 // Leader knows which node leads, and does the work of the leader or of a follower. All methods are safe for concurrent use. Those that
-// change jobs must not be called in a Hold.
+// change jobs must not be called in a TxLock.
 type Leader struct {
 	node     Node
 	clock    clock.Clock
 	alarm    *clock.Alarm
 	peers    *peers.Peers
+	rounds   *round.Table
 	shards   *shards.Shards
 	rules    *rulebook.Rules
 	recovery Recovery
@@ -82,6 +85,8 @@ type Leader struct {
 	target     uint16 // of streams
 	joinBy     int64  // when joinWait ends; 0: it has not begun
 	gather     gatherer
+	mustGather bool // the node cannot be standalone: it has peers, or has not gathered since it had
+	voting
 
 	// These have locks of their own, under which no other is taken.
 	answers answers
@@ -93,9 +98,9 @@ func New(n Node, o Options) *Leader {
 	now := o.Clock.Now()
 	l := &Leader{
 		node: n, clock: o.Clock, alarm: o.Alarm, peers: o.Peers, shards: o.Shards, rules: o.Rules, recovery: o.Recovery,
-		onChange: o.OnChange, election: election.New(now, o.Peers.Bus.Joins),
+		rounds: o.Rounds, onChange: o.OnChange, election: election.New(now, o.Peers.Bus.Joins),
 	}
-	l.streams = l.newStreams(o.OnGuest)
+	l.streams = l.newStreams(o.OnForwarded)
 	l.due.Store(clock.Never)
 	l.rulesBy.Store(now + joinWait)
 	l.checkedAt.Store(now)

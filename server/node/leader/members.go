@@ -4,9 +4,9 @@ import (
 	"cmp"
 	"slices"
 
-	"github.com/disqo/disqo/server/election"
+	"github.com/disqo/disqo/cluster/election"
+	"github.com/disqo/disqo/cluster/verdict"
 	"github.com/disqo/disqo/server/node/peers"
-	"github.com/disqo/disqo/server/verdict"
 	"github.com/disqo/disqo/store"
 	"github.com/disqo/disqo/store/nodeset"
 	"github.com/disqo/disqo/store/wire"
@@ -19,6 +19,7 @@ type member struct {
 	wasUp       bool       // Up in the last election
 	lastSession uint64     // the same for Session
 	gone        bool       // it takes no part: it is absent or gone, or its link has timed out
+	leaves      bool       // it leaves the cluster; a status that says Ending or Sick hides that
 
 	sent        wire.Lead // the last status of this node that it got
 	sentSession uint64
@@ -59,7 +60,8 @@ func (l *Leader) replaceMembers(list []peers.Member) {
 		if byID[m.ID] == nil { // it has left the cluster
 			l.streams.Break(m.Number)
 			l.gather.leaveOut(m.Number)
-			if l.gather.again = true; m.ID == l.term.leader && l.peers.View().ByMajority {
+			l.gather.again = true
+			if m.ID == l.term.leader && l.peers.View().ByMajority {
 				l.boundUntil = l.clock.Now() + peers.BackingLasts
 			}
 		}
@@ -97,7 +99,11 @@ func (l *Leader) ReceiveLead(from nodeset.ID, payload []byte) error {
 	}
 	l.withMember(from, func(m *member) {
 		l.peers.NoteEnding(from, status.Fitness == wire.Ending)
-		if m.status = &status; status.Asks {
+		if status.Fitness <= wire.Leaving {
+			m.leaves = status.Fitness == wire.Leaving
+		}
+		m.status = &status
+		if status.Asks {
 			m.sentSession = 0
 		}
 	})
@@ -159,7 +165,8 @@ func (l *Leader) reviewPeer(m *member) {
 	if m.Verdict == verdict.Gone && !l.peers.View().Gone.Has(m.Number) {
 		l.gather.again = true // it may have had elements for its consumers
 	}
-	if m.wasUp, m.gone = m.Up, gone; gone {
+	m.wasUp, m.gone = m.Up, gone
+	if gone {
 		m.status = nil
 	}
 }
@@ -188,7 +195,8 @@ func (l *Leader) sendStatus(now int64, d *peers.Draft) {
 			continue
 		}
 		m.sent, m.sentSession = status, m.Session
-		if status.Asks = m.status == nil && !m.gone; status.Asks {
+		status.Asks = m.status == nil && !m.gone
+		if status.Asks {
 			m.askedAt = now
 		}
 		l.peers.Send(nodeset.Of(m.Number), wire.KindLead, status.Append, nil)

@@ -25,7 +25,8 @@ type returned struct {
 	turn  uint8
 }
 
-// GiveBack is Return for a job that the leader has delivered to a client of this node.
+// GiveBack undoes a delivery of the leader that did not reach a client of this node. While there is no leader, up to returnsMax
+// jobs wait for the next one.
 func (l *Leader) GiveBack(id *jobid.ID, lease int64, turn uint8) {
 	r, job := &l.returns, returned{*id, lease, turn}
 	r.mu.Lock()

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"sync/atomic"
 
+	"github.com/disqo/disqo/server/node/round"
 	"github.com/disqo/disqo/server/node/shards"
 	"github.com/disqo/disqo/store"
 	"github.com/disqo/disqo/store/nodeset"
@@ -13,20 +14,22 @@ import (
 
 // The leader asks its followers questions in rounds. answers.go has their side.
 
-// Round is a question to all followers.
+// Round is a question to all followers. It cannot be repeated, and gatherer.review decides when a follower is left out.
 type Round struct {
-	number  uint64
+	wait    *round.Round[answered]
 	askedAt int64
 	names   [][]byte // the queues that the followers mark
 	wake    func()
 
 	// Under Leader.mu, until the round is done.
-	waiting nodeset.Set
-	failed  bool // an answer may be lost, or the term has ended
-	named   map[string]bool
+	failed bool // an answer may be lost, or the term has ended
+	named  map[string]bool
 
 	done atomic.Bool
 }
+
+// answered is the end of the answer of a node.
+type answered struct{}
 
 // Done reports whether the round is over.
 func (r *Round) Done() bool { return r.done.Load() }
@@ -34,7 +37,7 @@ func (r *Round) Done() bool { return r.done.Load() }
 // Failed reports whether a round that is done must be repeated.
 func (r *Round) Failed() bool { return r.failed }
 
-// Named returns the result of a census that is done, in order.
+// Named returns the result of a key listing that is done, in order.
 func (r *Round) Named() []string { return slices.Sorted(maps.Keys(r.named)) }
 
 // Gathered reports whether the leader has all queued jobs of a list. If not, call Gather.
@@ -66,54 +69,60 @@ func (l *Leader) Gather(names [][]byte, wake func()) *Round {
 		question.Names = append(question.Names, slices.Clone(name))
 		l.shards.ByQueue(name).Read(func(s *store.Shard) { question.Keep = question.Keep && s.MayMark() })
 	}
-	r := &Round{wake: wake, named: map[string]bool{}, waiting: nodeset.Of(nodeset.Self)} // it may be taking over jobs itself
+	r := &Round{wake: wake, named: map[string]bool{}}
 	if question.Keep {
 		r.names = question.Names
 	}
-	l.openRound(r, question)
+	l.openRound(r, question, nodeset.Self) // it may be taking over jobs itself
 	l.answer(nodeset.Self, question)
 	return r
 }
 
-// Census asks the followers which of the selected queues have jobs. For wake, see Gather.
-func (l *Leader) Census(sel shards.Selection, wake func()) *Round {
+// ListKeys asks the followers which of the selected queues have jobs. For wake, see Gather.
+func (l *Leader) ListKeys(sel shards.Selection, wake func()) *Round {
 	r := &Round{wake: wake, named: map[string]bool{}}
 	l.openRound(r, &wire.Gather{Step: wire.AskNames, Names: sel.Words()})
 	return r
 }
 
-// CensusForFlush is a Census of all queues. It adds those whose jobs are moving, and those of this node, whose jobs may move next.
-func (l *Leader) CensusForFlush(wake func()) *Round {
-	r := &Round{wake: wake, named: map[string]bool{}, waiting: nodeset.Of(nodeset.Self)}
+// ListKeysForFlush asks the followers for all queues that have jobs. It adds those whose jobs are moving, and those of this node,
+// whose jobs may move next.
+func (l *Leader) ListKeysForFlush(wake func()) *Round {
+	r := &Round{wake: wake, named: map[string]bool{}}
 	question := &wire.Gather{Step: wire.AskNames, Keep: true}
-	l.openRound(r, question)
+	l.openRound(r, question, nodeset.Self)
 	l.answer(nodeset.Self, question)
 	return r
 }
 
-// openRound begins a round.
-func (l *Leader) openRound(r *Round, question *wire.Gather) {
+// openRound asks the followers. The round also awaits the further nodes, which the caller asks.
+func (l *Leader) openRound(r *Round, question *wire.Gather, further ...uint16) {
 	g := &l.gather
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	g.open(l.clock.Now(), r, g.answering)
-	r.failed, question.Round = !l.Leads(), r.number
+	question.Round = l.await(r, g.answering.Or(nodeset.Of(further...)))
+	r.failed = !l.Leads()
 	l.sendGather(g.answering, question, nil)
-	if r.waiting.Empty() {
-		delete(g.rounds, r.number)
+	if r.wait.Over() {
+		delete(g.rounds, question.Round)
 		r.done.Store(true)
 	}
 }
 
-// open numbers a round, and lets it wait for nodes.
-func (g *gatherer) open(now int64, r *Round, nodes nodeset.Set) {
+// await lets a round wait for nodes, and returns the number for its question. The caller holds Leader.mu until it has sent that.
+func (l *Leader) await(r *Round, nodes nodeset.Set) uint64 {
+	g := &l.gather
 	if g.rounds == nil {
 		g.rounds = map[uint64]*Round{}
 	}
-	g.lastRound++
-	r.number, r.askedAt, r.waiting = g.lastRound, now, r.waiting.Or(nodes)
-	g.rounds[r.number] = r
+	r.wait = round.Open[answered](l.rounds, round.Question{To: nodes, AwaitSilent: true})
+	r.askedAt, g.lastRound = l.clock.Now(), r.wait.Number()
+	g.rounds[g.lastRound] = r
+	return g.lastRound
 }
+
+// isIdle reports whether a round has nothing left to wait for. The caller holds Leader.mu.
+func (r *Round) isIdle() bool { return r.failed || r.wait.Over() }
 
 // sendGather sends a message to peers, if j is not nil after all that waits for the AOF.
 func (l *Leader) sendGather(to nodeset.Set, m *wire.Gather, j *shards.Journal) {
@@ -151,8 +160,9 @@ func (l *Leader) receiveAnswer(from uint16, m *wire.Gather) {
 	switch {
 	case r == nil:
 	case m.Step == wire.Answered:
-		if r.waiting = r.waiting.Without(from); r.waiting.Empty() {
-			delete(g.rounds, r.number)
+		r.wait.Answer(from, answered{})
+		if r.wait.Over() {
+			delete(g.rounds, m.Round)
 			over = true
 		}
 	case r.named != nil:
@@ -172,7 +182,8 @@ func (l *Leader) endIdleRounds() {
 	var over []*Round
 	l.mu.Lock()
 	for _, number := range slices.Sorted(maps.Keys(g.rounds)) {
-		if r := g.rounds[number]; r.waiting.Empty() || r.failed {
+		if r := g.rounds[number]; r.isIdle() {
+			r.wait.Close()
 			over = append(over, r)
 			delete(g.rounds, number)
 		}
@@ -186,7 +197,7 @@ func (l *Leader) endIdleRounds() {
 func (l *Leader) endRound(r *Round) {
 	for i := 0; i < len(r.names) && !r.failed; i++ {
 		l.shards.ApplyUnlogged(l.shards.ByQueue(r.names[i]), func(s *store.Shard, _ int64, _ *store.Effects) {
-			s.NoteGathered(r.names[i], r.number, r.askedAt, r.named[string(r.names[i])])
+			s.NoteGathered(r.names[i], r.wait.Number(), r.askedAt, r.named[string(r.names[i])])
 		})
 	}
 	r.done.Store(true)

@@ -14,7 +14,8 @@ func (l *Leader) Regather(revision uint64, names []string) {
 	g := &l.gather
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if g.rulesKnown, g.again = revision, true; l.Leads() {
+	g.rulesKnown, g.again = revision, true
+	if l.Leads() {
 		g.newRules = append(g.newRules, names...)
 	}
 }

@@ -16,3 +16,5 @@ func (ls *Lookups) LookUp(id *jobid.ID, keep bool) (*lookup, error) { return ls.
 func (ls *Lookups) Count() int { return len(ls.byID) }
 
 func (ls *Lookups) Deferred() int { return ls.deferred }
+
+func (l *lookup) Number() uint64 { return l.number }

@@ -7,25 +7,24 @@ import (
 	"time"
 
 	"github.com/disqo/disqo/server/node/clock"
+	"github.com/disqo/disqo/server/node/ownercall"
 	"github.com/disqo/disqo/server/node/peers"
+	"github.com/disqo/disqo/server/node/round"
 	"github.com/disqo/disqo/server/node/shards"
-	"github.com/disqo/disqo/store"
 	"github.com/disqo/disqo/store/jobid"
 	"github.com/disqo/disqo/store/nodeset"
-	"github.com/disqo/disqo/store/wire"
 )
 
 const (
-	lookupWait   = time.Second // how long FindQueues waits for a batch
-	lookupBatch  = 1024        // questions of one caller that are on their way at the same time
-	lookupRounds = 2
+	lookupWait  = time.Second // how long FindQueues waits for a batch
+	lookupBatch = 1024        // questions of one caller that are on their way at the same time
 
 	// Times in milliseconds.
-	lookupRepeat = 250       // between two questions to a node that has not answered
-	lookupLasts  = 5000      // a lookup that nobody needs is forgotten after it
-	deferLasts   = 3_600_000 // the same for a lookup with deferred actions; acknowledgements of unknown jobs last as long
+	renewPause  = 250       // between two runs of Renew
+	lookupLasts = 5000      // a lookup that nobody needs is forgotten after it
+	deferLasts  = 3_600_000 // the same for a lookup with deferred actions; acknowledgements of unknown jobs last as long
 
-	lookupsMax  = 1 << 16 // some 300 bytes each
+	lookupsMax  = 1 << 16 // some 700 bytes each
 	deferredMax = 1 << 14 // less than lookupsMax, so that a node that is down does not stop the lookups of other jobs
 )
 
@@ -38,6 +37,8 @@ type Found struct {
 	Queues []string
 	// Open says that a node has not answered yet, so Queues proves nothing.
 	Open bool
+	// Silent has the nodes for which an open lookup waits.
+	Silent nodeset.Set
 }
 
 // Lookups are the questions of this node about the queues of jobs.
@@ -48,51 +49,46 @@ type Lookups struct {
 
 // state is what Lookups shares with the results of Through.
 type state struct {
-	clock   clock.Clock
-	waits   *clock.Waits
-	peers   *peers.Peers
-	watched func(*jobid.ID) bool
+	clock      clock.Clock
+	waits      *clock.Waits
+	peers      *peers.Peers
+	rounds     *round.Table
+	ownerCalls *ownercall.Calls
+	watched    func(*jobid.ID) bool
 
-	mu        sync.Mutex // no other lock is taken while it is held
-	byID      map[jobid.ID]*lookup
-	deferred  int         // actions in all lookups
-	known     nodeset.Set // all peers, reachable or not
-	answering nodeset.Set
-	renewAt   int64
+	mu       sync.Mutex // only the lock of the rounds is taken while it is held
+	byID     map[jobid.ID]*lookup
+	deferred int // actions in all lookups
+	renewAt  int64
 }
 
 // New returns the Lookups of a node.
-func New(c clock.Clock, w *clock.Waits, p *peers.Peers, ss *shards.Shards, watched func(*jobid.ID) bool) Lookups {
-	return Lookups{&state{clock: c, waits: w, peers: p, watched: watched}, ss}
+func New(c clock.Clock, w *clock.Waits, p *peers.Peers, rounds *round.Table, ss *shards.Shards, es *ownercall.Calls, watched func(*jobid.ID) bool) Lookups {
+	return Lookups{&state{clock: c, waits: w, peers: p, rounds: rounds, ownerCalls: es, watched: watched}, ss}
 }
 
-// Through returns the Lookups for the shards of a Hold or a Replacement.
+// Through returns the Lookups for the shards of a TxLock or a Replacement.
 func (ls *Lookups) Through(ss *shards.Shards) Lookups { return Lookups{ls.state, ss} }
 
 // lookup is the question about one job.
 type lookup struct {
 	Found
 	id      jobid.ID
-	round   uint8
-	absent  nodeset.Set   // nodes that have said in this round that they do not know the job
 	settled chan struct{} // closed when no further answer is expected soon
 	keep    bool          // it stays while a client waits for the end of the job
 	actions []func(queues []string) error
+	until   int64
 
-	askedAt, until int64
+	stage    stage
+	search   *ownercall.Search // nil while none is open
+	number   uint64            // of the latest search; it is set before a question leaves
+	outdated nodeset.Set       // nodes of version 0.4
 }
 
-// question is a LOOKUP that must be sent.
-type question struct {
-	id    jobid.ID
-	round uint8
-	to    nodeset.Set
-}
-
-// FindQueues returns the queue of each job. It waits for other nodes, except in a Hold. With keep, the
+// FindQueues returns the queue of each job. It waits for other nodes, except in a TxLock. With keep, the
 // results stay available to WhenFound while clients wait for the ends of the jobs.
 func (ls *Lookups) FindQueues(ids []jobid.ID, keep bool) ([]Found, error) {
-	found, late := make([]Found, 0, len(ids)), ls.shards.Held()
+	found, late := make([]Found, 0, len(ids)), ls.shards.InTxLock()
 	for batch := range slices.Chunk(ids, lookupBatch) {
 		open := make([]*lookup, len(batch))
 		for i := range batch {
@@ -127,15 +123,12 @@ func (ls *Lookups) lookUp(id *jobid.ID, keep bool) (*lookup, error) {
 		return nil, err
 	}
 	l.keep, l.until = l.keep || keep, max(l.until, now+lookupLasts)
-	var q question
-	if !here && l.askedAt == 0 {
-		q = ls.advance(l, now)
-	}
 	ls.mu.Unlock()
 	if here {
 		ls.endLookup(l, []string{queue})
+	} else {
+		ls.advance(l)
 	}
-	ls.ask(q)
 	return l, nil
 }
 
@@ -150,22 +143,9 @@ func (t *state) open(id *jobid.ID) (*lookup, error) {
 	if t.byID == nil {
 		t.byID = map[jobid.ID]*lookup{}
 	}
-	l := &lookup{Found: Found{Open: true}, id: *id, round: 1, settled: make(chan struct{})}
+	l := &lookup{Found: Found{Open: true}, id: *id, settled: make(chan struct{})}
 	t.byID[*id] = l
 	return l, nil
-}
-
-// advance begins the next round if all nodes that can answer have done so. It returns who must be asked.
-func (t *state) advance(l *lookup, now int64) question {
-	if t.answering.In(l.absent) && l.round < lookupRounds {
-		l.round, l.absent = l.round+1, nodeset.Set{}
-	}
-	l.askedAt = now
-	to := t.answering.Minus(l.absent)
-	if to.Empty() {
-		l.settle()
-	}
-	return question{l.id, l.round, to}
 }
 
 // settle ends the waits for a lookup. The caller holds Lookups.mu.
@@ -174,14 +154,6 @@ func (l *lookup) settle() {
 	case <-l.settled:
 	default:
 		close(l.settled)
-	}
-}
-
-// ask sends a question. It needs no space in the AOF.
-func (ls *Lookups) ask(q question) {
-	if !q.to.Empty() {
-		ls.shards.ApplyUnlogged(ls.shards.ByHash(q.id.Hash()),
-			func(s *store.Shard, now int64, fx *store.Effects) { s.AskQueue(q.to, &q.id, q.round, fx) })
 	}
 }
 
@@ -206,45 +178,14 @@ func (ls *Lookups) foundSoFar(l *lookup) Found {
 	}
 	ls.mu.Lock()
 	defer ls.mu.Unlock()
-	return l.Found
-}
-
-// Answer handles a LOOKUP.
-//
-// Invariant: it changes no job, so it also answers on a full disk.
-func (ls *Lookups) Answer(sh *shards.Shard, from uint16, m *wire.Lookup) {
-	ls.shards.ApplyUnlogged(sh, func(s *store.Shard, _ int64, fx *store.Effects) { s.AnswerQueue(from, m, fx) })
-}
-
-// Receive handles the answer to a LOOKUP.
-//
-// Invariant: a job counts as unknown only when all peers have denied it in the last round.
-func (ls *Lookups) Receive(from uint16, m *wire.Found) {
-	ls.mu.Lock()
-	l := ls.byID[m.ID]
-	var q question
-	var queues []string
-	ends := false
-	switch {
-	case l == nil || !l.Open:
-	case m.Known:
-		queues, ends = []string{string(m.Queue)}, true
-	case m.Round == l.round:
-		l.absent = l.absent.With(from)
-		if ends = ls.nobodyKnows(l); !ends && ls.answering.In(l.absent) {
-			q = ls.advance(l, ls.clock.Now())
-		}
+	found := l.Found
+	if l.search != nil {
+		found.Silent = l.search.Silent()
 	}
-	ls.mu.Unlock()
-	if ends {
-		ls.endLookup(l, queues)
+	if found.Open && found.Silent.Empty() { // it is between two rounds
+		found.Silent = ls.peers.View().Known
 	}
-	ls.ask(q)
-}
-
-// nobodyKnows reports whether all other nodes have said in the last round that they do not know the job.
-func (t *state) nobodyKnows(l *lookup) bool {
-	return l.round == lookupRounds && t.known.In(l.absent)
+	return found
 }
 
 // endLookup sets the result of a lookup, unless it has one, and runs its actions. Those that fail run again later.
@@ -256,6 +197,7 @@ func (ls *Lookups) endLookup(l *lookup, queues []string) {
 	if l.Open {
 		l.Found = Found{Queues: queues}
 		l.settle()
+		l.stop()
 	}
 	queues, actions := l.Queues, l.actions
 	l.actions = nil
@@ -267,11 +209,11 @@ func (ls *Lookups) endLookup(l *lookup, queues []string) {
 	ls.runActions(l, queues, actions...)
 }
 
-// runActions runs the actions of a lookup that has ended. They may change jobs, so they wait for the end of a Hold.
+// runActions runs the actions of a lookup that has ended. They may change jobs, so they wait for the end of a TxLock.
 func (ls *Lookups) runActions(l *lookup, queues []string, actions ...func(queues []string) error) {
-	if ls.shards.Held() {
+	if ls.shards.InTxLock() {
 		plain := ls.Through(ls.shards.Plain())
-		ls.shards.AfterHold(func() { plain.runActions(l, queues, actions...) })
+		ls.shards.AfterTxLock(func() { plain.runActions(l, queues, actions...) })
 		return
 	}
 	for _, do := range actions {
@@ -296,6 +238,7 @@ func (ls *Lookups) retryAction(l *lookup, do func(queues []string) error) {
 // forget removes a lookup with its actions.
 func (t *state) forget(l *lookup) {
 	if t.byID[l.id] == l {
+		l.stop()
 		delete(t.byID, l.id)
 		t.deferred -= len(l.actions)
 		l.actions = nil
@@ -332,44 +275,31 @@ func (ls *Lookups) WhenFound(id *jobid.ID, do func(queues []string) error) error
 	return err
 }
 
-// SetPeers sets the nodes that lookups ask.
-func (ls *Lookups) SetPeers(known, answering nodeset.Set) {
-	ls.mu.Lock()
-	defer ls.mu.Unlock()
-	if !answering.In(ls.answering) || known.Empty() {
-		ls.renewAt = 0 // a node that is back must learn of an acknowledgement before it queues the job
-	}
-	ls.known, ls.answering = known, answering
-}
-
-// Renew repeats open questions, ends the lookups that need no further answer, and forgets old ones.
+// Renew begins the lookups of WhenFound, repeats actions that have failed, and forgets old lookups.
 func (ls *Lookups) Renew() {
-	now := ls.clock.Now()
-	var questions []question
-	var ended, expired []*lookup
+	now, alone := ls.clock.Now(), ls.peers.Size() == 1
+	var open, ended, expired []*lookup
 	ls.mu.Lock()
-	if now < ls.renewAt {
+	if now < ls.renewAt && !alone {
 		ls.mu.Unlock()
 		return
 	}
-	ls.renewAt = now + lookupRepeat
+	ls.renewAt = now + renewPause
 	for _, l := range ls.byID {
-		if now >= l.until || ls.known.Empty() {
+		if now >= l.until || alone {
 			expired = append(expired, l)
 		}
-		if l.Open && now-l.askedAt >= lookupRepeat {
-			if q := ls.advance(l, now); !q.to.Empty() {
-				questions = append(questions, q)
-			}
-		}
 		switch {
-		case l.Open && ls.nobodyKnows(l), !l.Open && len(l.actions) > 0:
+		case l.stage == unasked, l.Open && alone:
+			open = append(open, l)
+		case !l.Open && len(l.actions) > 0:
 			ended = append(ended, l)
 		}
 	}
 	ls.mu.Unlock()
-	for _, q := range questions {
-		ls.ask(q)
+	slices.SortFunc(open, func(a, b *lookup) int { return jobid.Compare(a.id, b.id) }) // simulations must be repeatable
+	for _, l := range open {
+		ls.advance(l)
 	}
 	for _, l := range ended {
 		ls.endLookup(l, nil)
@@ -383,7 +313,7 @@ func (ls *Lookups) expireLookups(now int64, list []*lookup) {
 		watched := ls.watched(&l.id)
 		ls.mu.Lock()
 		switch {
-		case ls.known.Empty(): // upkeep does not come here again
+		case ls.peers.Size() == 1: // upkeep does not come here again
 			ls.forget(l)
 		case now < l.until: // it was used again
 		case watched && l.keep:

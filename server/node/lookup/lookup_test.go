@@ -10,6 +10,7 @@ import (
 
 	"github.com/disqo/disqo/server/node/lookup"
 	"github.com/disqo/disqo/server/node/nodetest"
+	"github.com/disqo/disqo/server/node/round"
 	"github.com/disqo/disqo/store/jobid"
 	"github.com/disqo/disqo/store/wire"
 )
@@ -66,8 +67,9 @@ func TestLookupAsksTwice(t *testing.T) {
 	require.NoError(t, err)
 	c.Wire = nil
 	number := n.Peers.Sender(peer.Self.NodeID()).Number
+	first := l.Number()
 	for range 2 { // a repeated answer does not count for the next round
-		n.Lookups.Receive(number, &wire.Found{ID: id, Round: 1})
+		n.Lookups.Receive(number, &wire.Found{ID: id, Round: uint8(first)})
 	}
 	require.True(t, n.Lookups.FoundSoFar(l).Open)
 	c.Run(time.Second)
@@ -79,7 +81,8 @@ func TestFailedActionOfLookupRunsAgain(t *testing.T) {
 	c := nodetest.NewCluster(t, 2)
 	id, calls := c.Nodes[1].AddAlone("q"), 0
 	require.NoError(t, c.Nodes[0].Lookups.WhenFound(&id, func([]string) error {
-		if calls++; calls < 3 {
+		calls++
+		if calls < 3 {
 			return errors.New("no space")
 		}
 		return nil
@@ -108,4 +111,19 @@ func TestLookupsAreBounded(t *testing.T) {
 	c.Run(time.Second)
 	require.Zero(t, n.Lookups.Count())
 	require.Zero(t, n.Lookups.Deferred())
+}
+
+func TestResultWithoutDetailsIsNoDenial(t *testing.T) {
+	t.Parallel()
+	c := nodetest.NewCluster(t, 2)
+	n, peer := c.Nodes[0], c.Nodes[1]
+	id := peer.AddAlone("q")
+	l, err := n.Lookups.LookUp(&id, false)
+	require.NoError(t, err)
+	for range 2 {
+		c.Wire = nil
+		round.Deliver(n.Rounds, l.Number(), n.Peers.Sender(peer.Self.NodeID()).Number, &wire.Results{})
+	}
+	c.Run(200 * time.Millisecond)
+	require.Equal(t, lookup.Found{Queues: []string{"q"}}, n.Lookups.FoundSoFar(l))
 }

@@ -130,7 +130,7 @@ func (m *Node) Add(queue string, delay uint32) jobid.ID {
 
 // Fetch fetches exactly count jobs.
 func (m *Node) Fetch(queue string, count int) (ids []jobid.ID) {
-	got, err := m.Queues.Fetch([][]byte{[]byte(queue)}, store.Taking{}, count, &shards.AOFPos{}, func(j *store.Job) bool {
+	got, err := m.Queues.Fetch([][]byte{[]byte(queue)}, store.FetchOptions{}, count, &shards.AOFPos{}, func(j *store.Job) bool {
 		ids = append(ids, j.ID)
 		return true
 	})
@@ -237,12 +237,13 @@ func (m *Node) AddBacklog(count, size int, copies uint16, retry uint32) {
 func (m *Node) Poll(d time.Duration, ack bool) (got int) {
 	for ; d > 0; d -= 50 * time.Millisecond {
 		var jobs []queueing.Delivered
-		_, err := m.Queues.Fetch([][]byte{[]byte("q")}, store.Taking{}, 100, &shards.AOFPos{}, func(j *store.Job) bool {
+		_, err := m.Queues.Fetch([][]byte{[]byte("q")}, store.FetchOptions{}, 100, &shards.AOFPos{}, func(j *store.Job) bool {
 			jobs = append(jobs, queueing.Delivered{ID: j.ID})
 			return true
 		})
 		require.NoError(m.Cluster.T, err)
-		if got += len(jobs); ack {
+		got += len(jobs)
+		if ack {
 			_, err = m.Queues.AckAll(jobs, &shards.AOFPos{})
 			require.NoError(m.Cluster.T, err)
 		}

@@ -24,13 +24,13 @@ import (
 
 // RunHere runs a command for the node's copy of a job, and reports whether that has changed.
 func RunHere(n *node.Node, op wire.Op, id *jobid.ID, logged *shards.AOFPos) (bool, error) {
-	t, _ := n.Errands.Run(&wire.Order{Command: wire.Command{Op: op, Delay: -1}, TakeOver: true, Jobs: []wire.Target{{ID: *id}}}, nil, logged)
+	t, _ := n.OwnerCalls.Run(&wire.Request{Command: wire.Command{Op: op, Delay: -1}, TakeOver: true, Jobs: []wire.Target{{ID: *id}}}, nil, logged)
 	return t.Sum > 0, t.Err
 }
 
-// BuryHere is RunHere for BURY.
+// BuryHere buries a job at this node, whoever owns it, and reports whether the job has changed.
 func BuryHere(n *node.Node, id *jobid.ID, reason string) (bool, error) {
-	t, _ := n.Errands.Run(&wire.Order{Command: wire.Command{Op: wire.OpBury, Text: []byte(reason)}, TakeOver: true, Jobs: []wire.Target{{ID: *id}}}, nil, &shards.AOFPos{})
+	t, _ := n.OwnerCalls.Run(&wire.Request{Command: wire.Command{Op: wire.OpBury, Text: []byte(reason)}, TakeOver: true, Jobs: []wire.Target{{ID: *id}}}, nil, &shards.AOFPos{})
 	return t.Sum > 0, t.Err
 }
 
@@ -41,17 +41,18 @@ func Push(n *node.Node, list string, count, size int) error {
 	return err
 }
 
-// InHold runs do in a Hold of all shards, and waits until its changes are safe.
-func InHold(n *node.Node, do func(held *node.Node) error) error {
-	h := n.NewHold()
+// InTxLock runs do in a TxLock of all shards, and waits until its changes are safe.
+func InTxLock(n *node.Node, do func(held *node.Node) error) error {
+	h := n.NewTxLock()
 	h.IncludeAll()
-	held, err := h.Begin(true, queueing.Growth{})
+	held, err := h.Begin(true)
 	if err != nil {
 		return err
 	}
 	var logged shards.AOFPos
 	err = do(held)
-	if h.End(&logged); err != nil {
+	h.End(&logged)
+	if err != nil {
 		return err
 	}
 	return logged.Wait()
@@ -110,7 +111,7 @@ func Fetch(t *testing.T, n *node.Node, count int, queues ...string) (bodies []st
 	for i, q := range queues {
 		names[i] = []byte(q)
 	}
-	_, err := n.Queues.Fetch(names, store.Taking{}, count, &shards.AOFPos{}, func(j *store.Job) bool {
+	_, err := n.Queues.Fetch(names, store.FetchOptions{}, count, &shards.AOFPos{}, func(j *store.Job) bool {
 		bodies = append(bodies, string(j.Body))
 		return true
 	})

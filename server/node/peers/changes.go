@@ -22,7 +22,7 @@ type changes struct {
 
 // noteChanges compares two views.
 func (c *changes) noteChanges(members []*member, old, v *store.View) {
-	resume := !v.Linked.Minus(v.Full).In(old.Linked.Minus(old.Full))
+	resume := !v.Available().Minus(v.Full).In(old.Available().Minus(old.Full))
 	check := !v.Lost.In(old.Lost) || !sameZones(v.Zones, old.Zones)
 	for _, m := range members {
 		if m.link.Session != m.session {
@@ -32,14 +32,18 @@ func (c *changes) noteChanges(members []*member, old, v *store.View) {
 		if m.link.Up {
 			if m.startID != 0 && m.link.Boot != m.startID {
 				c.restarted, resume = append(c.restarted, m.number), true
+				m.mayHaveRestarted = true
 			}
 			m.startID = m.link.Boot
+		}
+		if m.startID != 0 && v.Gone.Has(m.number) {
+			m.mayHaveRestarted = true
 		}
 		if old.Lost.Has(m.number) && !m.lost {
 			c.returned = append(c.returned, m.number)
 		}
 		m.away = m.away || !v.Reachable.Has(m.number)
-		if m.away && v.Linked.Has(m.number) {
+		if m.away && v.Available().Has(m.number) {
 			m.away, c.back, check = false, append(c.back, m.number), true
 		}
 	}

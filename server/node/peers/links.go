@@ -7,14 +7,14 @@ import (
 	"net"
 	"time"
 
+	"github.com/disqo/disqo/cluster/verdict"
 	"github.com/disqo/disqo/replication"
-	"github.com/disqo/disqo/server/verdict"
 	"github.com/disqo/disqo/store/nodeset"
 	"github.com/disqo/disqo/store/wire"
 )
 
 // A link loses nothing while it lasts. So the store sends each copy once, and again only after a link was replaced
-// (store/protocol_sending.go). This file notices when that has happened.
+// (store/internal/protocol/sending.go). This file notices when that has happened.
 
 func (p *Peers) newLinks(o *Options) Links {
 	options := replication.Options{
@@ -68,7 +68,7 @@ func (p *Peers) NoteLink(id nodeset.ID, startID uint64) {
 	p.mu.Lock()
 	if m := p.members[id]; m != nil {
 		if m.heardID != 0 && m.heardID != startID {
-			restarted = nodeset.Of(m.number)
+			restarted, m.mayHaveRestarted = nodeset.Of(m.number), true
 		}
 		m.away, m.heardID, m.heardAt = true, startID, p.clock.Now()
 		p.relinked = append(p.relinked, m.number)
@@ -91,7 +91,7 @@ func (p *Peers) noteOpen(id nodeset.ID, session uint64) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if m := p.members[id]; m != nil {
-		m.inSession = session
+		m.inSession, m.away = session, true // its answers to an earlier check of the copies may be lost
 		p.resumeNeeded.Store(true)
 	}
 }
@@ -105,12 +105,12 @@ func (p *Peers) Linking(now int64) nodeset.Set {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	v := p.view.Load()
-	linking := v.Unheard.And(Working(v))
+	linking := v.Restarted.And(v.Responsive())
 	for id, m := range p.members {
 		if now >= max(m.timeoutFrom, m.heardAt)+LinkWait {
 			continue
 		}
-		if peer, _ := p.senders.Load().Get(id); !Working(v).Has(m.number) || !m.hasOpened(peer.session.Load()) {
+		if peer, _ := p.senders.Load().Get(&id); !v.Responsive().Has(m.number) || !m.hasOpened(peer.session.Load()) {
 			linking = linking.With(m.number)
 		}
 	}
@@ -125,7 +125,7 @@ func (m *member) hasOpened(session uint64) bool {
 	return session == m.inSession
 }
 
-// BlockedLinks is [replication.Links.Blocked].
+// BlockedLinks returns the direction in which this node's links have not worked for d. Simulated links are never blocked.
 func (p *Peers) BlockedLinks(d time.Duration) replication.Direction {
 	if links, ok := p.Links.(*replication.Links); ok {
 		return links.Blocked(d)
@@ -133,21 +133,22 @@ func (p *Peers) BlockedLinks(d time.Duration) replication.Direction {
 	return replication.Neither
 }
 
-// SuspendLinks is [replication.Links.Suspend].
+// SuspendLinks closes all links until ResumeLinks, so that the peers treat this node as silent. since is how long it has not
+// worked.
 func (p *Peers) SuspendLinks(reason string, since time.Duration) {
 	if links, ok := p.Links.(*replication.Links); ok {
 		links.Suspend(reason, since.Milliseconds())
 	}
 }
 
-// ResumeLinks is [replication.Links.Resume].
+// ResumeLinks lets the node open and accept links again.
 func (p *Peers) ResumeLinks() {
 	if links, ok := p.Links.(*replication.Links); ok {
 		links.Resume()
 	}
 }
 
-// AskForTwin is [replication.Links.AskForTwin].
+// AskForTwin asks the node at the other end of nc whether another process uses this node's id. It always closes nc.
 func (p *Peers) AskForTwin(ctx context.Context, nc net.Conn) (replication.TwinAnswer, error) {
 	if links, ok := p.Links.(*replication.Links); ok {
 		return links.AskForTwin(ctx, nc)
@@ -201,6 +202,7 @@ func (p *Peers) RenewLinks(stale func(net.Conn) bool) {
 type State struct {
 	Verdict  verdict.Verdict
 	Linked   bool
+	Stale    bool  // the peer is silent, if only for seconds; see verdict.Evidence.IsStale
 	Suspect  bool  // the peer has been silent for longer than the timeout
 	PingSent int64 // when the oldest ping without an answer was sent, 0 if there is none
 	Pong     int64 // when the last answer came, 0 if there was none
@@ -223,7 +225,7 @@ func (p *Peers) State(id string) (st State) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if m := p.members[ParseID(id)]; m != nil {
-		st.Suspect, st.Verdict = m.suspect, m.verdict
+		st.Stale, st.Suspect, st.Verdict = m.stale, m.suspect, m.verdict
 	}
 	return st
 }

@@ -26,18 +26,19 @@ func (p *Peers) Outboxes() (backlog int, capacity bool) {
 	return backlog, capacity
 }
 
-// Load implements store.Links. It takes no lock of a shard.
+// Load implements model.Links. It takes no lock of a shard.
 type Load struct{ Peers *Peers }
 
-// Room implements store.Links.
+// Room implements model.Links.
 func (l Load) Room(peer uint16) int {
 	return l.Peers.Links.Room(l.Peers.Index.ID(peer))
 }
 
-// Lag implements store.Links.
+// Lag implements model.Links.
 func (l Load) Lag(peer uint16) (ms int64, up bool) {
 	link := l.Peers.Link(peer)
-	if ms = link.RTT.Milliseconds(); link.PingSent != 0 {
+	ms = link.RTT.Milliseconds()
+	if link.PingSent != 0 {
 		ms = max(ms, l.Peers.clock.Now()-link.PingSent)
 	}
 	return ms, link.Up
@@ -45,7 +46,7 @@ func (l Load) Lag(peer uint16) (ms int64, up bool) {
 
 // HaveRoom reports whether bulk may follow to all of some peers. It waits for none that does not answer.
 func (p *Peers) HaveRoom(peers nodeset.Set) bool {
-	for peer := range peers.And(p.view.Load().Linked).Each {
+	for peer := range peers.And(p.view.Load().Available()).Each {
 		if (Load{p}).Room(peer) <= 0 {
 			return false
 		}
@@ -56,7 +57,7 @@ func (p *Peers) HaveRoom(peers nodeset.Set) bool {
 // LinksAreFull reports whether there are peers that take copies, but no link to one of them has room for more.
 func (p *Peers) LinksAreFull() bool {
 	v := p.view.Load()
-	takers := v.Linked.Minus(v.Full)
+	takers := v.Available().Minus(v.Full)
 	for peer := range takers.Each {
 		if (Load{p}).Room(peer) > 0 {
 			return false

@@ -6,9 +6,9 @@ import (
 	"sort"
 	"sync/atomic"
 
+	"github.com/disqo/disqo/cluster/quorum"
+	"github.com/disqo/disqo/cluster/verdict"
 	"github.com/disqo/disqo/server/node/clock"
-	"github.com/disqo/disqo/server/quorum"
-	"github.com/disqo/disqo/server/verdict"
 	"github.com/disqo/disqo/store/nodeset"
 	"github.com/disqo/disqo/store/planted"
 	"github.com/disqo/disqo/store/wire"
@@ -30,8 +30,14 @@ type majority struct {
 	required bool
 	voters   quorum.Voters
 	text     string // of voters
-	resets   int    // calls of forgetVoters
+	resets   int    // how often an operator has replaced the voters
 	granted  int64  // when the backing ends that the node had before it adopted these voters, ms
+
+	removals map[nodeset.ID]removal // see AnnounceRemoval
+
+	// An operator switches the rule off and on at all nodes to discard the voters. A status with those may still be on its way.
+	discarded      string
+	discardedUntil int64 // ms
 }
 
 // vote says when a peer backs this node, in milliseconds.
@@ -54,7 +60,8 @@ func (p *Peers) Voters() int { return int(p.majority.voting.Load()) }
 func (p *Peers) RequireMajority(on bool) {
 	p.mu.Lock()
 	changed := p.majority.required != on
-	if p.majority.required = on; changed {
+	p.majority.required = on
+	if changed {
 		p.forgetVoters()
 	}
 	p.mu.Unlock()
@@ -68,7 +75,8 @@ func (p *Peers) loadVoters() {
 	mj := &p.majority
 	mj.voters, _ = quorum.Parse(p.Bus.Voters)
 	mj.text = mj.voters.String()
-	if mj.required = p.Bus.RequiresMajority; mj.required && p.Bus.Joins {
+	mj.required = p.Bus.RequiresMajority
+	if mj.required && p.Bus.Joins {
 		mj.until.Store(1)
 	}
 }
@@ -78,15 +86,21 @@ func (d *Draft) IsMajority(peers []nodeset.ID) bool {
 	return d.Voters.IsMajority(d.peers.withSelf(peers)) || planted.Is(planted.WorkingMinority)
 }
 
-// StepVoters lets the leader take the next step toward the wanted voters; see [quorum.Voters.Step]. Both lists are without this node.
-func (d *Draft) StepVoters(wanted, informed []nodeset.ID, term int64) {
+// IsReplaced reports whether another node answers at the address of a peer, and a majority agrees that the peer is absent.
+func (d *Draft) IsReplaced(id nodeset.ID) bool {
 	p := d.peers
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if p.majority.resets != d.resets { // the draft's voters were forgotten meanwhile
-		return
-	}
-	if next, ok := d.Voters.Step(p.withSelf(wanted), p.withSelf(informed), term); ok {
+	m := p.members[id]
+	return m != nil && m.Replaced && m.verdict >= verdict.Absent
+}
+
+// SetVoters lets the leader take a step from the draft's voters, unless an operator has replaced those meanwhile.
+func (d *Draft) SetVoters(next quorum.Voters) {
+	p := d.peers
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if p.majority.resets == d.resets {
 		p.setVoters(next)
 		d.Voters, d.VotersText = next, p.majority.text
 	}
@@ -105,13 +119,16 @@ func (p *Peers) setVoters(voters quorum.Voters) {
 
 // forgetVoters lets the node begin again with the members that it has.
 func (p *Peers) forgetVoters() {
+	if mj := &p.majority; !mj.required && p.LacksMajority() {
+		mj.discarded, mj.discardedUntil = mj.text, p.clock.Now()+verdict.QuietAfter
+	}
 	p.setVoters(quorum.Voters{})
 	p.majority.resets++
 	p.majority.granted = 0
 	p.readiness.expectsPeers = false
 }
 
-// learnVoters adopts the latest voters that a peer has. Until there are any, all members count.
+// learnVoters adopts the latest voters that a peer has. Until there are any, the founders count.
 //
 // A peer that returns from a partition may bring a step that only its own side has heard of. That must not stop the side that works. So a
 // node that is backed learns only from its backers, of which one knows each completed step. It also keeps the backing that it has, as it
@@ -125,6 +142,9 @@ func (p *Peers) learnVoters(now int64, members []*member) {
 	until := mj.until.Load()
 	backed := mj.voters.Version > 0 && now < until && until != clock.Never
 	seen := []string{mj.text} // most peers have the same
+	if now < mj.discardedUntil {
+		seen = append(seen, mj.discarded)
+	}
 	for _, m := range members {
 		counts := !backed || m.backs(now)
 		if m.status == nil || !counts || slices.Contains(seen, m.status.Voters) {
@@ -132,14 +152,25 @@ func (p *Peers) learnVoters(now int64, members []*member) {
 		}
 		seen = append(seen, m.status.Voters)
 		if voters, err := quorum.Parse(m.status.Voters); err == nil && voters.Replaces(mj.voters) {
-			if p.setVoters(voters); backed {
+			p.setVoters(voters)
+			if backed {
 				mj.granted = until
 			}
 		}
 	}
 	if mj.voters.Version == 0 {
-		mj.voters = quorum.Of(p.withSelf(idsOf(members)))
+		mj.voters = quorum.Of(p.withSelf(idsOf(founders(members))))
 	}
+}
+
+// founders returns the peers that count while no leader has named voters. Replaced ones count until all others have said that they know
+// no voters either. Otherwise empty replacements could outvote the member that does.
+func founders(members []*member) []*member {
+	present := slices.DeleteFunc(slices.Clone(members), func(m *member) bool { return m.Replaced })
+	if slices.ContainsFunc(present, func(m *member) bool { return m.status == nil }) {
+		return members
+	}
+	return present
 }
 
 func idsOf(members []*member) []nodeset.ID {
@@ -165,7 +196,9 @@ func (p *Peers) countVotes(now int64, members []*member) (minority bool) {
 	for _, m := range members {
 		m.renewVote(now, &self)
 	}
-	if mj.voting.Store(int32(len(mj.voters.New))); !mj.required {
+	p.reviewOwnVote(now)
+	mj.voting.Store(int32(len(mj.voters.New)))
+	if !mj.required {
 		mj.until.Store(0)
 		return false
 	}

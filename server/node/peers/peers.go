@@ -13,9 +13,9 @@ import (
 	"time"
 
 	"github.com/disqo/disqo/cluster/admission"
+	"github.com/disqo/disqo/cluster/verdict"
 	"github.com/disqo/disqo/replication"
 	"github.com/disqo/disqo/server/node/clock"
-	"github.com/disqo/disqo/server/verdict"
 	"github.com/disqo/disqo/store"
 	"github.com/disqo/disqo/store/jobid"
 	"github.com/disqo/disqo/store/nodeset"
@@ -64,6 +64,8 @@ type Peer struct {
 	Zone    string // "" if it has none
 	Failed  bool   // the cluster says that it is dead
 	Leaving bool   // it leaves the cluster and takes no copies
+
+	Replaced bool // it has failed, and a node with another ID answers at its address
 }
 
 // Node is what the package needs from the rest of the node. Only ViewChanges is called under a lock.
@@ -78,8 +80,8 @@ type Node interface {
 	LinkOpened(id nodeset.ID, restarted nodeset.Set)
 	// NewSession is called when a peer uses another link than before.
 	NewSession(peer uint16)
-	// ViewChanges is called under Peers.mu, just before v replaces old. answering has the peers whose links answer and have capacity.
-	ViewChanges(old, v *store.View, answering nodeset.Set)
+	// ViewChanges is called under Peers.mu, just before v replaces old.
+	ViewChanges(old, v *store.View)
 }
 
 // Options are the options of New. All but Bus are required.
@@ -158,11 +160,14 @@ type member struct {
 	lost        bool   // it failed so long ago that its copies are replaced
 	away        bool   // it could not be reached, or one of the two links is new
 
+	mayHaveRestarted bool // since this node first reached it
+
 	inSession  uint64   // of the latest link that the peer has used
 	copiedOver sessions // when TakeReplaced last ran
 
-	link   replication.LinkState // when the view was made
-	status *wire.Lead            // its last LEAD at that time; nil: not known
+	link     replication.LinkState // when the view was made
+	status   *wire.Lead            // its last LEAD at that time; nil: not known
+	forgotAt int64                 // when its status last named fewer peers than before, ms
 	standing
 	vote
 }
@@ -203,7 +208,8 @@ func (p *Peers) Set(list []Peer) {
 		}
 		m.Peer, m.reported = peer, nil // a number may now be that of another node
 		members[id] = m
-		if senders[id] = known[id]; senders[id] == nil {
+		senders[id] = known[id]
+		if senders[id] == nil {
 			senders[id] = &Sender{Number: number}
 		}
 		linked = append(linked, id)
@@ -220,7 +226,7 @@ func (p *Peers) Set(list []Peer) {
 	p.ordered = slices.SortedFunc(maps.Values(members), func(a, b *member) int { return int(a.number) - int(b.number) })
 	p.zones = p.groupByZone()
 	p.senders.Store(replication.NewNodeMap(senders))
-	p.size.Store(int64(1 + len(members)))
+	p.size.Store(int64(clusterSize(p.ordered)))
 	p.mu.Unlock()
 	p.node.MembersChanged()
 	if p.Links != nil {
@@ -230,9 +236,21 @@ func (p *Peers) Set(list []Peer) {
 	p.alarm.WakeAt(0)
 }
 
-// IDs returns the ids of all other nodes, dead ones included, in order.
+// clusterSize is 1 only if there are no peers at all, because a replaced one may return.
+func clusterSize(members []*member) int {
+	peers := 0
+	for _, m := range members {
+		if !m.Replaced {
+			peers++
+		}
+	}
+	return 1 + max(peers, min(1, len(members)))
+}
+
+// IDs returns the ids of all other nodes, in order. Dead ones are included, unless they were replaced.
 func (p *Peers) IDs() []string {
-	ids := p.Names(p.view.Load().Known)
+	v := p.view.Load()
+	ids := p.Names(v.Members())
 	slices.Sort(ids)
 	return ids
 }
@@ -250,7 +268,7 @@ func (p *Peers) CreatorOf(id *jobid.ID, among nodeset.Set) (creator uint16) {
 
 // Sender returns a member, or nil. It takes no lock.
 func (p *Peers) Sender(id nodeset.ID) *Sender {
-	peer, _ := p.senders.Load().Get(id)
+	peer, _ := p.senders.Load().Get(&id)
 	return peer
 }
 

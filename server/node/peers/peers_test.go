@@ -87,7 +87,7 @@ func TestNoJobForARestartedPeer(t *testing.T) {
 	t.Parallel()
 	c := nodetest.NewCluster(t, 2)
 	n, peer := c.Nodes[0], c.Nodes[1]
-	_, err := peer.Queues.Block([][]byte{[]byte("q")}, store.Taking{}, nodetest.Consumer{})
+	_, err := peer.Queues.Block([][]byte{[]byte("q")}, store.FetchOptions{}, nodetest.Consumer{})
 	require.NoError(t, err)
 	c.Run(time.Second)
 	peer.Boot++ // this node's link reaches the new process first

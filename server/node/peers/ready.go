@@ -12,12 +12,14 @@ import (
 const (
 	aloneWait  = 15_000 // after its start, a node that reaches none of its peers is unready for this time
 	cutOffWait = 2000   // a node is unready if it has not reached a living leader for this time
+	voteWait   = 15_000 // a new member is unready for at most this time while it has no vote
 )
 
 // readiness has the reasons for which clients should use other nodes. Times are in milliseconds; 0 means that a reason does not apply.
 type readiness struct {
 	aloneUntil   atomic.Int64
 	cutOffSince  atomic.Int64
+	voteDueBy    atomic.Int64
 	expectsPeers bool // it was started with peers or join, and has reached none; under Peers.mu
 }
 
@@ -35,6 +37,20 @@ func (p *Peers) Unready() string {
 	return ""
 }
 
+// AwaitsVote reports whether this node is about to become a voter. Until then, stopping another node may cost the majority. The wait
+// is bounded, because a node may get no vote for as long as a voter is down.
+func (p *Peers) AwaitsVote() bool { return p.clock.Now() < p.readiness.voteDueBy.Load() }
+
+// reviewOwnVote is called with each new view, under Peers.mu.
+func (p *Peers) reviewOwnVote(now int64) {
+	voters, self := p.majority.voters, p.Self.NodeID()
+	if voters.Version == 0 || slices.Contains(voters.Old, self) && slices.Contains(voters.New, self) {
+		p.readiness.voteDueBy.Store(0)
+	} else {
+		p.readiness.voteDueBy.CompareAndSwap(0, now+voteWait)
+	}
+}
+
 // NoMajority explains LacksMajority to users.
 const NoMajority = "it does not reach a majority of the nodes, and cluster-require-majority is on"
 
@@ -42,7 +58,8 @@ const NoMajority = "it does not reach a majority of the nodes, and cluster-requi
 func (p *Peers) ExpectPeers() {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if p.readiness.expectsPeers = p.Bus.Joins; p.Bus.Joins {
+	p.readiness.expectsPeers = p.Bus.Joins
+	if p.Bus.Joins {
 		p.readiness.aloneUntil.Store(p.clock.Now() + aloneWait)
 	}
 }

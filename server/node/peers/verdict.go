@@ -5,7 +5,7 @@ import (
 	"math/bits"
 	"sync/atomic"
 
-	"github.com/disqo/disqo/server/verdict"
+	"github.com/disqo/disqo/cluster/verdict"
 	"github.com/disqo/disqo/store"
 	"github.com/disqo/disqo/store/nodeset"
 	"github.com/disqo/disqo/store/wire"
@@ -70,7 +70,8 @@ func (p *Peers) judgePeers(now int64, members []*member) {
 	timeout := p.Bus.Timeout().Milliseconds()
 	p.noteOwnStall(now, timeout)
 	for _, m := range members {
-		if m.link = p.Links.State(m.id); m.link.Up && m.link.Boot != m.endingID {
+		m.link = p.Links.State(m.id)
+		if m.link.Up && m.link.Boot != m.endingID {
 			m.ending = false // the status of its next process may never arrive
 		}
 		m.suspect = now-max(m.link.Pong, m.timeoutFrom) > timeout
@@ -85,7 +86,8 @@ func (p *Peers) judgePeers(now int64, members []*member) {
 		if p.majority.required {
 			c.IsMajority = p.isMajority
 		}
-		if m.verdict = verdict.Judge(c); m.verdict == verdict.Absent {
+		m.verdict = verdict.Judge(c)
+		if m.verdict == verdict.Absent {
 			m.absentAt = cmp.Or(m.absentAt, now)
 		} else {
 			m.absentAt = 0
@@ -97,12 +99,14 @@ func (p *Peers) judgePeers(now int64, members []*member) {
 // noteOwnStall gives the peers time to answer if this process has not run for a while, and so could not hear them.
 func (p *Peers) noteOwnStall(now, timeout int64) {
 	pause := now - p.viewTime
-	if p.viewTime = now; pause > MinFreeze {
+	p.viewTime = now
+	if pause > MinFreeze {
 		p.awakeSince = now
 	}
 	if pause > timeout/2 {
 		for _, m := range p.members {
-			if m.timeoutFrom = now; m.failedAt != 0 {
+			m.timeoutFrom = now
+			if m.failedAt != 0 {
 				m.failedAt = now
 			}
 		}
@@ -110,7 +114,9 @@ func (p *Peers) noteOwnStall(now, timeout int64) {
 }
 
 func (p *Peers) evidenceOf(now, timeout int64, m *member) verdict.Evidence {
-	if m.refusedAt = cmp.Or(m.refusedAt, now); !m.link.Refused {
+	displaced := m.Replaced && !m.link.Up // another process has its address
+	m.refusedAt = cmp.Or(m.refusedAt, now)
+	if !m.link.Refused && !displaced {
 		m.refusedAt = 0
 	}
 	e := verdict.Evidence{
@@ -222,6 +228,26 @@ func (r *report) update(now int64, members []*member) {
 		contacts[m.id] = m.contact
 	}
 	*r = report{contacts: wire.NewContacts(contacts), madeAt: now}
+}
+
+// repairBegins is how long a peer may need to begin its repair after it has forgotten a node, in milliseconds.
+const repairBegins = 1000
+
+// ReportsOnly reports whether a peer's status has named no node besides some members for repairBegins.
+func (p *Peers) ReportsOnly(peer string, members []string) bool {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	m := p.members[ParseID(peer)]
+	if m == nil || m.status == nil || p.clock.Now()-m.forgotAt < repairBegins {
+		return false
+	}
+	named := map[nodeset.ID]wire.Contact{}
+	for _, id := range members {
+		if contact, ok := m.status.Contacts.With(ParseID(id)); ok {
+			named[ParseID(id)] = contact
+		}
+	}
+	return wire.NewContacts(named) == m.status.Contacts
 }
 
 // MayBeTakenOver reports whether peers may have taken the lead or jobs from a node that was silent for so many milliseconds.

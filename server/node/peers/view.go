@@ -6,10 +6,11 @@ import (
 	"slices"
 	"time"
 
-	"github.com/disqo/disqo/server/quorum"
-	"github.com/disqo/disqo/server/verdict"
+	"github.com/disqo/disqo/cluster/quorum"
+	"github.com/disqo/disqo/cluster/verdict"
 	"github.com/disqo/disqo/store"
 	"github.com/disqo/disqo/store/nodeset"
+	"github.com/disqo/disqo/store/planted"
 	"github.com/disqo/disqo/store/wire"
 )
 
@@ -62,10 +63,9 @@ type Draft struct {
 	Voters     quorum.Voters
 	VotersText string
 
-	peers     *Peers
-	members   []*member
-	answering nodeset.Set
-	resets    int // of majority
+	peers   *Peers
+	members []*member
+	resets  int // of majority
 }
 
 // Observe reads the links, and drafts the next view. statusOf returns the last LEAD of a peer, or nil; it runs under Peers.mu. The
@@ -76,6 +76,9 @@ func (p *Peers) Observe(now int64, statusOf func(nodeset.ID) *wire.Lead) *Draft 
 	members, mj := p.ordered, &p.majority
 	for _, m := range members {
 		if status := statusOf(m.id); status != m.status {
+			if status != nil && m.status != nil && len(status.Contacts) < len(m.status.Contacts) {
+				m.forgotAt = now
+			}
 			m.status = status
 			clear(m.reported)
 		}
@@ -84,6 +87,7 @@ func (p *Peers) Observe(now int64, statusOf func(nodeset.ID) *wire.Lead) *Draft 
 	p.judgePeers(now, members)
 	v := &store.View{Complete: p.Self.complete.Load(), Leaving: p.Self.Leaving(), Ending: p.Self.Ending(), ByMajority: mj.required, Zones: p.zones}
 	d := &Draft{View: v, Contacts: p.report.contacts, Voters: mj.voters, VotersText: mj.text, peers: p, members: members, resets: mj.resets}
+	v.NeedsLeavers = p.needsLeavers()
 	for _, m := range members {
 		m.addVerdict(now, v)
 		p.noteFailure(m, now)
@@ -93,6 +97,23 @@ func (p *Peers) Observe(now int64, statusOf func(nodeset.ID) *wire.Lead) *Draft 
 	p.described = describe(p.described, members)
 	d.Members = p.described
 	return d
+}
+
+// needsLeavers returns View.NeedsLeavers. The caller holds Peers.mu.
+func (p *Peers) needsLeavers() bool {
+	if !p.majority.required || p.Self.Ending() || planted.Is(planted.HastyLeaver) {
+		return false
+	}
+	staying := 0
+	if !p.Self.Leaving() {
+		staying++
+	}
+	for _, m := range p.ordered {
+		if m.link.Up && !m.Failed && !m.suspect && !m.Leaving {
+			staying++
+		}
+	}
+	return 2*staying <= len(p.majority.voters.New)
 }
 
 // addLink adds a peer to the sets that depend on its link.
@@ -107,19 +128,20 @@ func (d *Draft) addLink(now int64, m *member) {
 	pongs := link.Up && prompt
 	answers := pongs && d.peers.Links.HasCapacity(m.id)
 	lives := !m.Failed && !m.suspect
-	reachable := lives && !m.Leaving
+	needed := v.NeedsLeavers && !m.ending
+	leaves := m.Leaving && !needed
+	reachable := lives && !leaves
 	if link.Up {
 		m.heardID = cmp.Or(m.heardID, link.Boot)
 	}
 	v.Known = v.Known.With(m.number)
 	addIf(&v.Lost, m.lost)
-	addIf(&v.Unheard, link.Up && m.heardID != link.Boot)
+	addIf(&v.Replaced, m.Replaced)
+	addIf(&v.Restarted, link.Up && m.heardID != link.Boot)
 	addIf(&v.Congested, pongs && !answers && !m.Failed)
-	addIf(&v.Leavers, answers && lives && m.Leaving)
+	addIf(&v.Ready, answers && lives)
 	addIf(&v.Reachable, reachable)
 	addIf(&v.Full, reachable && MemoryLevel(link.MemoryUsed, link.MemoryMax) > 0)
-	addIf(&v.Linked, reachable && answers)
-	addIf(&d.answering, answers)
 }
 
 // Publish makes a draft the view. The shards use it from their next change on.
@@ -129,7 +151,7 @@ func (p *Peers) Publish(now int64, d *Draft) {
 	old := p.view.Load()
 	p.noteChanges(d.members, old, d.View)
 	p.readiness.review(now, d.members, d.View)
-	p.node.ViewChanges(old, d.View, d.answering)
+	p.node.ViewChanges(old, d.View)
 	p.view.Store(d.View)
 }
 
@@ -142,6 +164,8 @@ func (p *Peers) noteFailure(m *member, now int64) {
 	switch {
 	case m.contact == wire.ContactLinked:
 		m.failedAt, m.lost = 0, false
+	case m.Replaced && m.verdict != verdict.Alive: // it is not just restarting, so there is nothing to wait for
+		m.lost = true
 	case m.verdict != verdict.Gone:
 		m.failedAt = 0
 	case m.failedAt == 0 && timedOut:
@@ -154,7 +178,7 @@ func (p *Peers) noteFailure(m *member, now int64) {
 // Reachable returns how many peers could hold a copy of a job.
 func (p *Peers) Reachable() int { return p.view.Load().Reachable.Len() }
 
-// Size returns how many nodes the cluster has. It counts this node and dead ones, too.
+// Size returns how many nodes the cluster has. It counts this node and dead ones, but not those that were replaced.
 func (p *Peers) Size() int { return int(p.size.Load()) }
 
 // Names returns the ids of the nodes in a set.
@@ -170,7 +194,7 @@ func (p *Peers) Names(set nodeset.Set) []string {
 
 // Reaches reports whether the process that a consumer has connected to is this one, or a peer that answers.
 func (p *Peers) Reaches(c wire.Consumer) bool {
-	for number := range Working(p.view.Load()).Each {
+	for number := range p.view.Load().Responsive().Each {
 		if link := p.Link(number); link.Up && c.IsAt(link.Boot) {
 			return true
 		}
@@ -181,11 +205,8 @@ func (p *Peers) Reaches(c wire.Consumer) bool {
 // HasSilent reports whether some node neither answers nor is gone.
 func (p *Peers) HasSilent() bool {
 	v := p.view.Load()
-	return !v.Known.In(Working(v).Or(v.Gone))
+	return !v.Members().In(v.Responsive().Or(v.Gone))
 }
 
 // Standalone reports whether the node serves its own lists without further ado, because it has no peers.
 func (p *Peers) Standalone() bool { return p.view.Load().Role == store.Standalone }
-
-// Working returns the peers whose links answer.
-func Working(v *store.View) nodeset.Set { return v.Linked.Or(v.Leavers).Or(v.Congested) }

@@ -22,7 +22,7 @@ type Node interface {
 	Loaded(jobs int)
 }
 
-// AOF is the append-only file of a node, which may be off. All methods are safe for concurrent use, but not in a Hold.
+// AOF is the append-only file of a node, which may be off. All methods are safe for concurrent use, but not in a TxLock.
 type AOF struct {
 	node   Node
 	clock  clock.Clock
@@ -98,7 +98,7 @@ func (a *AOF) aofOptions(o *Options) aof.Options {
 		FS: o.FS, Dir: o.Dir, Policy: o.Policy, SegmentSize: o.SegmentSize, RefuseTorn: o.RefuseTorn,
 		Now: a.now, Salt: func() uint32 { return uint32(a.peers.Self.Rand()) }, Above: a.lastSegment, Manual: a.manual,
 		OnFail: onFail, OnSpace: a.compactSoon,
-		Alone: func() bool { return a.peers.View().Linked.Empty() },
+		Alone: func() bool { return a.peers.View().Available().Empty() },
 	}
 }
 

@@ -109,7 +109,8 @@ func (l *ledger) work(ctx context.Context, t *testing.T, n *node.Node, rnd *rand
 		l.mu.Lock()
 		l.added[id] = true
 		l.mu.Unlock()
-		if mine = append(mine, id); len(mine) < 50 {
+		mine = append(mine, id)
+		if len(mine) < 50 {
 			continue
 		}
 		k := rnd.IntN(len(mine))
@@ -418,13 +419,13 @@ func TestLoadRefusesRecords(t *testing.T) {
 
 // Two clients empty a list and fill another one, while the compactor deletes segments. Whenever the power fails, one list
 // has all elements.
-func TestHoldIsLoggedWhole(t *testing.T) {
+func TestTxLockIsLoggedWhole(t *testing.T) {
 	t.Parallel()
-	const elements = 768 // several changes of a Hold
+	const elements = 768 // several changes of a TxLock
 	fs, options := memfs.New(), persistence.Options{Policy: aof.Always, SegmentSize: 64 << 10}
 	n, _ := nodetest.OpenNode(t, fs, options)
 	n.AOF.SetReclaim(100, 1)
-	require.NoError(t, nodetest.InHold(n, func(held *node.Node) error { return nodetest.Push(held, "a", elements, 10) }))
+	require.NoError(t, nodetest.InTxLock(n, func(held *node.Node) error { return nodetest.Push(held, "a", elements, 10) }))
 	swap := func(held *node.Node) error {
 		from, to := "a", "b"
 		if held.Shards.QueueLen([]byte(from)) == 0 {
@@ -444,7 +445,7 @@ func TestHoldIsLoggedWhole(t *testing.T) {
 	for range 2 {
 		clients.Go(func() {
 			for ; ctx.Err() == nil; swaps.Add(1) {
-				if err := nodetest.InHold(n, swap); err != nil {
+				if err := nodetest.InTxLock(n, swap); err != nil {
 					t.Error(err)
 					return
 				}

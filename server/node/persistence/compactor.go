@@ -22,6 +22,10 @@ type compactor struct {
 
 	thinning thinning
 	excess   map[uint32]int64 // by segment: bytes that rewrites have written beyond what the store counts as live
+	spilled  map[uint32]int64 // by segment: bytes that a rewrite has written to it, but that the store counts for the one before
+
+	rewritten int64 // bytes that all rewrites have appended
+	pass      fullDiskPass
 
 	imageEnded chan struct{} // closed when the image is complete, or has failed
 
@@ -43,7 +47,8 @@ var ErrStopped = errors.New("node: the AOF was switched off, or the node stopped
 
 func (c *compactor) init(a *AOF, j *generation, hasImage bool) {
 	c.aof, c.generation, c.hasImage, c.lastRewrite = a, j, hasImage, -1
-	c.quit, c.imageEnded, c.excess = make(chan struct{}), make(chan struct{}), map[uint32]int64{}
+	c.quit, c.imageEnded = make(chan struct{}), make(chan struct{})
+	c.excess, c.spilled = map[uint32]int64{}, map[uint32]int64{}
 	if hasImage {
 		close(c.imageEnded)
 	}
@@ -213,9 +218,15 @@ func (c *compactor) reclaim() bool {
 		if len(sealed) == 0 {
 			return log.Rotate() == nil // only a sealed segment can be deleted
 		}
+		if c.isPassOver(sealed[0].Number, live) {
+			return false
+		}
 	case len(sealed) == 0:
 		return false
-	case percent == 0 || sizes.Disk < rule.minSize.Load() || garbage <= live/100*percent:
+	case percent == 0 || sizes.Disk < rule.minSize.Load():
+		return false
+	case garbage-c.spilled[sealed[0].Number] <= max(live/100*percent, sizes.Leeway/2):
+		// What spilled into the oldest segment was rewritten with the one before. The next rewrite would leave such a copy again.
 		return false
 	case sizes.HeadUsed < sizes.Head/4:
 		// Wait: meanwhile, more records of the oldest segment may become garbage. The AOF needs the space only when a
@@ -229,6 +240,24 @@ func (c *compactor) reclaim() bool {
 	return c.trackRewrite(func() error { return c.rewriteOldest(sealed) }) == nil
 }
 
+// fullDiskPass is one rewrite of each segment on a full disk. Every change of the data begins a new one.
+type fullDiskPass struct {
+	last    uint32 // the head at its beginning
+	live    int64  // bytes at that time
+	changes int64  // bytes that had been appended by then, without those of rewrites
+}
+
+// isPassOver reports whether each segment has been rewritten since the last change. Then the garbage is what the rewrite itself has
+// left, such as the unused ends of segments, and another pass would leave it again.
+func (c *compactor) isPassOver(oldest uint32, live int64) bool {
+	log := c.generation.Log
+	changes := int64(log.End()) - c.rewritten
+	if changes != c.pass.changes || live != c.pass.live {
+		c.pass = fullDiskPass{last: log.Head(), live: live, changes: changes}
+	}
+	return oldest > c.pass.last+1 // a change that was still buffered may be in the next segment
+}
+
 // overhead returns the bytes that are neither live nor garbage. The store only estimates the sizes of its records. If the
 // difference counted as garbage, an AOF could be rewritten without end.
 func (c *compactor) overhead(sealed []aof.SealedSegment) int64 {
@@ -236,7 +265,9 @@ func (c *compactor) overhead(sealed []aof.SealedSegment) int64 {
 	if len(sealed) > 0 {
 		oldest = sealed[0].Number
 	}
-	maps.DeleteFunc(c.excess, func(segment uint32, _ int64) bool { return segment < oldest })
+	dropped := func(segment uint32, _ int64) bool { return segment < oldest }
+	maps.DeleteFunc(c.excess, dropped)
+	maps.DeleteFunc(c.spilled, dropped)
 	for _, bytes := range c.excess {
 		measured += bytes
 	}

@@ -44,7 +44,8 @@ func TestRewriteWaitsForADrainingBacklog(t *testing.T) {
 			n.AOF.SetReclaim(10, 1)
 			n.AOF.CompactSoon()
 			for ids := range slices.Chunk(p.backlog[:400], 8) {
-				if p.ack(ids); load.produces {
+				p.ack(ids)
+				if load.produces {
 					p.add("backlog")
 				}
 				time.Sleep(load.pause)

@@ -85,7 +85,7 @@ func TestFullDiskWhileAPeerRestarts(t *testing.T) {
 	_, err := full.AOF.Open(t.Context(), o)
 	require.NoError(t, err)
 	w := nodetest.NewWaiter()
-	ticket, err := full.Queues.Block([][]byte{[]byte("q")}, store.Taking{}, w)
+	ticket, err := full.Queues.Block([][]byte{[]byte("q")}, store.FetchOptions{}, w)
 	require.NoError(t, err)
 	c.Run(time.Second)
 	for err == nil {

@@ -161,7 +161,8 @@ func (a *AOF) renewBeforeClosing() error {
 func (j *generation) AwaitRenewal(err error) error {
 	for {
 		if err == nil {
-			if <-j.compactor.imageEnded; j.compactor.complete() {
+			<-j.compactor.imageEnded
+			if j.compactor.complete() {
 				return nil
 			}
 			err = cmp.Or(j.Log.Err(), ErrStopped)
@@ -170,7 +171,8 @@ func (j *generation) AwaitRenewal(err error) error {
 			return err
 		}
 		<-j.ended
-		if j = j.successor.Load(); j == nil {
+		j = j.successor.Load()
+		if j == nil {
 			return err
 		}
 		err = nil

@@ -33,7 +33,8 @@ func (a *AOF) Info() Info {
 	return info
 }
 
-// Stall is [aof.StallWatch.Look] for the node's AOF. It never waits for the disk.
+// Stall returns how long the disk has held up writes, and background work. elapsed is the time since the last call. It never waits
+// for the disk.
 func (a *AOF) Stall(w *aof.StallWatch, elapsed time.Duration) (blocking, background time.Duration) {
 	if j := a.current.Load(); j != nil {
 		return w.Look(j.Log, elapsed)

@@ -157,7 +157,8 @@ func (l *loader) addRecord(segment uint32, rec []byte) error {
 		}
 		b = binary.LittleEndian.AppendUint32(b, segment)
 		b = binary.LittleEndian.AppendUint32(b, uint32(len(rec)))
-		if l.pending[i] = append(b, rec...); len(l.pending[i]) >= chunkBytes {
+		l.pending[i] = append(b, rec...)
+		if len(l.pending[i]) >= chunkBytes {
 			l.send(i)
 		}
 	}
@@ -234,7 +235,8 @@ func replay(s *store.Shard, data []byte) error {
 	for len(data) > 0 {
 		segment, n := le.Uint32(data), le.Uint32(data[4:])
 		rec := data[8 : 8+n]
-		if data = data[8+n:]; len(data) > 0 {
+		data = data[8+n:]
+		if len(data) > 0 {
 			s.ExpectRecord(data[8:][:le.Uint32(data[4:])])
 		}
 		if err := s.Replay(rec, segment); err != nil {

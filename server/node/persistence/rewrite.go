@@ -75,7 +75,8 @@ func (c *compactor) rewriteOldest(sealed []aof.SealedSegment) error {
 	}
 	sum, below := live[0], first+1
 	for _, b := range live[1:] {
-		if sum += b; int64(forRewrite(int(sum)).Bytes) > sizes.Kept/5*4 {
+		sum += b
+		if int64(forRewrite(int(sum)).Bytes) > sizes.Kept/5*4 {
 			break
 		}
 		below++
@@ -113,13 +114,16 @@ func (c *compactor) rewriteShard(sh *shards.Shard, below uint32) error {
 			return ErrStopped
 		}
 		need := 0 // bytes of the next record if it is larger than a step
-		var excess int64
+		var written, excess int64
+		head := c.generation.Log.Head()
 		err := c.aof.shards.Apply(sh, forRewrite(bytes), &logged, func(s *store.Shard, _ int64, fx *store.Effects) {
-			before := int64(shards.FramedSize(&fx.Journal)) - liveFrom(s, below)
+			framed, live := shards.FramedSize(&fx.Journal), liveFrom(s, below)
 			pos, need = s.Rewrite(pos, rewritePositions, below, bytes, fx)
-			excess = int64(shards.FramedSize(&fx.Journal)) - liveFrom(s, below) - before
+			written = int64(shards.FramedSize(&fx.Journal) - framed)
+			excess = written - (liveFrom(s, below) - live)
 		})
 		c.excess[c.generation.Log.Head()] += excess
+		c.rewritten += written
 		if err := c.waitIfBusy(err); err != nil {
 			return err
 		}
@@ -128,6 +132,9 @@ func (c *compactor) rewriteShard(sh *shards.Shard, below uint32) error {
 			if err := c.generation.Log.Commit(logged.End()); err != nil { // logged.Wait may wait for this rewrite
 				return err
 			}
+		}
+		if next := c.generation.Log.Head(); next != head {
+			c.spilled[next] = written
 		}
 		bytes = max(least, need)
 	}

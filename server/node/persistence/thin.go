@@ -46,11 +46,13 @@ func (c *compactor) thin(segment uint32) {
 	if t.tried == nil {
 		t.tried = map[uint32]bool{}
 	}
-	if t.tried[segment] = true; segment != t.next {
+	t.tried[segment] = true
+	if segment != t.next {
 		t.records = record.Thinning{}
 	}
 	knows := c.aof.knows
-	if t.next = 0; c.generation.Log.Thin(segment, func(rec []byte) bool { return t.records.Keeps(rec, knows) }) == nil {
+	t.next = 0
+	if c.generation.Log.Thin(segment, func(rec []byte) bool { return t.records.Keeps(rec, knows) }) == nil {
 		t.next = segment + 1
 	}
 }

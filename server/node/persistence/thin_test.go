@@ -99,14 +99,16 @@ func TestPowerLossWhileThinning(t *testing.T) {
 	thinned := 0
 	var waiting []jobid.ID
 	for i := range 120 {
-		if waiting = append(waiting, p.add("q")...); i > 20 {
+		waiting = append(waiting, p.add("q")...)
+		if i > 20 {
 			p.ack(waiting[:8])
 			p.ack(p.backlog[len(p.backlog)-1:])
 			waiting, p.backlog = waiting[8:], p.backlog[:len(p.backlog)-1]
 		}
 		var crashes []*memfs.FS
 		p.fs.OnOp(func(op memfs.Op) error {
-			if crashes = append(crashes, p.fs.CrashRandom(rnd)); op.Kind == memfs.Rename {
+			crashes = append(crashes, p.fs.CrashRandom(rnd))
+			if op.Kind == memfs.Rename {
 				thinned++
 			}
 			return nil
@@ -150,4 +152,38 @@ func TestOverheadIsNoGarbage(t *testing.T) {
 		p.n.AOF.RunDue()
 	}
 	require.Less(t, log.Head(), last)
+}
+
+// Each rewrite of large records leaves an old copy in the next segment. That is no reason for another rewrite.
+func TestRewriteOfLargeRecordsEnds(t *testing.T) {
+	t.Parallel()
+	for _, size := range []int{20_000, 31_000, 40_000, 60_000, 100_000} {
+		t.Run(fmt.Sprint(size), func(t *testing.T) {
+			t.Parallel()
+			p := newPassage(t, 0)
+			p.n.AOF.SetReclaim(10, 1)
+			log := p.n.Shards.Journal().Log
+			last := log.Head() + 100
+			p.fs.OnOp(func(op memfs.Op) error {
+				if op.Kind == memfs.Create && log.Head() >= last {
+					p.n.AOF.SetReclaim(0, 1) // so that RunDue returns
+				}
+				return nil
+			})
+			for i := range 6 {
+				var logged shards.AOFPos
+				id, _, err := p.n.Queues.Add(nodetest.Spec("q", strings.Repeat("x", size)), false, &logged)
+				require.NoError(t, err)
+				require.NoError(t, logged.Wait())
+				if i%3 == 1 {
+					p.ack([]jobid.ID{id})
+				}
+				p.n.AOF.RunDue()
+			}
+			require.Less(t, log.Head(), last)
+			end := log.End()
+			p.n.AOF.RunDue()
+			require.Equal(t, end, log.End(), "an idle node writes nothing")
+		})
+	}
 }

@@ -13,7 +13,7 @@ import (
 // Times in the AOF are milliseconds of a clock of its own, which nobody can set: see record.Clock. So jobs keep their
 // delays and TTLs if somebody sets the system's clock, also while the node is stopped.
 
-// time relates the clock of the AOF to other clocks.
+// fileClock relates the clock of the AOF to other clocks.
 type fileClock struct {
 	offset   atomic.Int64 // the node's clock is ahead of the AOF's clock by so many milliseconds
 	recorded atomic.Int64 // Ahead of the last record.Clock in the AOF

@@ -92,7 +92,8 @@ func TestTimesSurviveAClockThatIsSet(t *testing.T) {
 				m, fs := newMachine(), memfs.New()
 				n := runOn(t, m, fs)
 				do := func(what func(*machine)) {
-					if m.real += 1000; what != nil {
+					m.real += 1000
+					if what != nil {
 						what(m)
 						n.RunDue()
 					}

@@ -5,11 +5,10 @@ import (
 	"errors"
 	"maps"
 	"sync"
-	"time"
 
 	"github.com/disqo/disqo/replication"
-	"github.com/disqo/disqo/server/glob"
-	"github.com/disqo/disqo/server/node/clock"
+	"github.com/disqo/disqo/server/internal/glob"
+	"github.com/disqo/disqo/server/node/round"
 	"github.com/disqo/disqo/store/nodeset"
 	"github.com/disqo/disqo/store/wire"
 )
@@ -29,8 +28,8 @@ const (
 )
 
 const (
-	// countsWait is how long AwaitSubscribers waits.
-	countsWait = 250 * time.Millisecond
+	// countsWait is how long AwaitSubscribers waits, in milliseconds.
+	countsWait = 250
 
 	// The names of one peer take at most countBytesMax bytes, with countBytes for each. Further ones are not counted.
 	countBytesMax = 32 << 20
@@ -39,10 +38,8 @@ const (
 
 // audiences has the subscribers of the peers.
 type audiences struct {
-	mu      sync.RWMutex
-	of      map[nodeset.ID]*audience
-	asked   uint64        // the number of the latest question
-	answers chan struct{} // closed at the next answer; nil if nobody waits
+	mu sync.RWMutex
+	of map[nodeset.ID]*audience
 
 	telling sync.Mutex            // guards told; it comes before all other locks of subscriptions
 	told    map[nodeset.ID]uint64 // the session of the link over which a peer got all numbers
@@ -52,7 +49,6 @@ type audience struct {
 	channels, patterns map[string]subscribed
 	index              glob.Index[subscribed] // of patterns
 	bytes              int
-	heard              uint64 // the latest question that the peer has answered
 }
 
 type subscribed struct {
@@ -88,75 +84,60 @@ func (pb *Publisher) sendCount(to nodeset.ID, step byte, number uint64, name str
 
 // Upkeep sends all numbers over new links, and forgets those of nodes that have left the cluster.
 func (pb *Publisher) Upkeep() {
+	pb.tellNewLinks()
+	a, known := &pb.audiences, pb.peers.View().Known
+	hasLeft := func(id nodeset.ID) bool {
+		number, found := pb.peers.Index.Find(id)
+		return !found || !known.Has(number)
+	}
+	a.telling.Lock()
+	defer a.telling.Unlock()
+	maps.DeleteFunc(a.told, func(id nodeset.ID, _ uint64) bool { return hasLeft(id) })
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	maps.DeleteFunc(a.of, func(id nodeset.ID, _ *audience) bool { return hasLeft(id) })
+}
+
+// tellNewLinks sends all numbers over each link that has not carried them yet.
+func (pb *Publisher) tellNewLinks() {
 	a := &pb.audiences
 	if pb.peers.Bus.EachSubscription == nil {
 		return
 	}
 	a.telling.Lock()
 	defer a.telling.Unlock()
-	told := make(map[nodeset.ID]uint64, len(a.told))
+	if a.told == nil {
+		a.told = map[nodeset.ID]uint64{}
+	}
 	for number := range pb.peers.View().Known.Each {
 		id := pb.peers.Index.ID(number)
-		session := pb.peers.Links.State(id).Session
-		if told[id] = a.told[id]; told[id] != session {
+		if session := pb.peers.Links.State(id).Session; a.told[id] != session {
 			pb.peers.Bus.EachSubscription(func() {
 				if pb.sendCount(id, countsBegin, 0, "") {
-					told[id] = session
+					a.told[id] = session
 				}
 			}, func(pattern bool, name string, clients int) bool {
 				return pb.sendCount(id, countStep(pattern), uint64(clients), name)
 			})
 		}
 	}
-	a.told = told
-	a.mu.Lock()
-	defer a.mu.Unlock()
-	maps.DeleteFunc(a.of, func(id nodeset.ID, _ *audience) bool {
-		_, member := told[id]
-		return !member
-	})
 }
 
 // AwaitSubscribers waits until the peers have heard what AnnounceSubscribers has said. It does not wait for peers that do not
 // answer, and not longer than countsWait.
 func (pb *Publisher) AwaitSubscribers() {
-	a, v := &pb.audiences, pb.peers.View()
+	v := pb.peers.View()
 	if v.Known.Empty() {
 		return
 	}
-	pb.Upkeep() // a new link resets the numbers at its peer, which must not happen after the reply
-	a.mu.Lock()
-	a.asked++
-	question := a.asked
-	a.mu.Unlock()
-	var asked []nodeset.ID
-	for number := range v.Linked.Or(v.Leavers).Each {
-		if id := pb.peers.Index.ID(number); pb.sendCount(id, countsAsk, question, "") {
-			asked = append(asked, id)
-		}
-	}
-	deadline := pb.waits.DeadlineIn(countsWait)
-	for next := a.nextAnswer(asked, question); next != nil; next = a.nextAnswer(asked, question) {
-		if _, answered := clock.ReceiveBy(deadline, next); !answered {
-			return
-		}
-	}
+	pb.tellNewLinks() // a new link resets the numbers at its peer, which must not happen after the reply
+	send := func(number uint64, to uint16) bool { return pb.sendCount(pb.peers.Index.ID(to), countsAsk, number, "") }
+	prompt := v.Known.Minus(v.Congested) // a question behind a full outbox would only delay the client
+	round.Open[heard](pb.rounds, round.Question{To: prompt, Send: send, Wait: countsWait}).Await()
 }
 
-// nextAnswer returns a channel that is closed at the next answer, or nil if all these peers have answered the question.
-func (a *audiences) nextAnswer(peers []nodeset.ID, question uint64) <-chan struct{} {
-	a.mu.Lock()
-	defer a.mu.Unlock()
-	for _, id := range peers {
-		if peer := a.of[id]; peer == nil || peer.heard < question {
-			if a.answers == nil {
-				a.answers = make(chan struct{})
-			}
-			return a.answers
-		}
-	}
-	return nil
-}
+// heard is the answer to countsAsk.
+type heard struct{}
 
 // SubscribersElsewhere returns how often the linked peers deliver a message of a channel.
 func (pb *Publisher) SubscribersElsewhere(channel []byte) (receivers int) {
@@ -187,7 +168,13 @@ func (pb *Publisher) ReceiveSubscribers(from nodeset.ID, payload []byte) error {
 		return errCounts
 	}
 	step, number, name := payload[0], binary.LittleEndian.Uint64(payload[1:]), payload[countHead:]
-	if step == countsAsk {
+	switch step {
+	case countsHeard:
+		if peer := pb.peers.Sender(from); peer != nil {
+			round.Deliver(pb.rounds, number, peer.Number, heard{})
+		}
+		return nil
+	case countsAsk:
 		pb.sendCount(from, countsHeard, number, "")
 		return nil
 	}
@@ -196,23 +183,19 @@ func (pb *Publisher) ReceiveSubscribers(from nodeset.ID, payload []byte) error {
 	defer a.mu.Unlock()
 	peer := a.of[from]
 	if peer == nil {
-		if peer = (&audience{}); a.of == nil {
+		peer = (&audience{})
+		if a.of == nil {
 			a.of = map[nodeset.ID]*audience{}
 		}
 		a.of[from] = peer
 	}
 	switch step {
 	case countsBegin:
-		*peer = audience{heard: peer.heard}
+		*peer = audience{}
 	case countChannel:
 		peer.set(&peer.channels, string(name), subscribed{clients: int(uint32(number))})
 	case countPattern:
 		peer.setPattern(string(name), int(uint32(number)))
-	case countsHeard:
-		if peer.heard = max(peer.heard, number); a.answers != nil {
-			close(a.answers)
-			a.answers = nil
-		}
 	}
 	return nil
 }

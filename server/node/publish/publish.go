@@ -13,14 +13,16 @@ import (
 	"github.com/disqo/disqo/replication"
 	"github.com/disqo/disqo/server/node/clock"
 	"github.com/disqo/disqo/server/node/peers"
+	"github.com/disqo/disqo/server/node/round"
 	"github.com/disqo/disqo/store/planted"
 	"github.com/disqo/disqo/store/wire"
 )
 
 // Publisher connects the channels of this node to those of its peers. All methods are safe for concurrent use.
 type Publisher struct {
-	waits *clock.Waits
-	peers *peers.Peers
+	waits  *clock.Waits
+	peers  *peers.Peers
+	rounds *round.Table
 
 	publishing  sync.Mutex   // held by Publish
 	unpublished atomic.Int64 // see Unpublished
@@ -28,8 +30,8 @@ type Publisher struct {
 }
 
 // New returns the Publisher of a node.
-func New(w *clock.Waits, p *peers.Peers) *Publisher {
-	return &Publisher{waits: w, peers: p}
+func New(w *clock.Waits, p *peers.Peers, rounds *round.Table) *Publisher {
+	return &Publisher{waits: w, peers: p, rounds: rounds}
 }
 
 // MessageMax is the maximum size of a message in bytes. With the name of its channel, it has at most TotalMax.
@@ -56,7 +58,7 @@ const publishWait = time.Second
 func (pb *Publisher) AwaitRoom(size int) {
 	behind := func() (found bool) {
 		v := pb.peers.View()
-		v.Linked.Or(v.Leavers).Each(func(number uint16) bool {
+		v.Ready.Each(func(number uint16) bool {
 			found = pb.peers.Link(number).Outbox+size+publishOverhead > publishBacklog
 			return !found
 		})
@@ -111,7 +113,8 @@ func (pb *Publisher) ReceiveMessage(payload []byte) error {
 	}
 	if pb.peers.Bus.Published != nil {
 		channel, message := payload[k:k+int(size)], payload[k+int(size):]
-		if pb.peers.Bus.Published(channel, message); planted.Is(planted.RepeatedPublish) {
+		pb.peers.Bus.Published(channel, message)
+		if planted.Is(planted.RepeatedPublish) {
 			pb.peers.Bus.Published(channel, message)
 		}
 	}

@@ -68,3 +68,25 @@ func TestSubscribersElsewhere(t *testing.T) {
 	invalid, _ := b.BadMessages()
 	require.Equal(t, int64(1), invalid)
 }
+
+// A new link resets the numbers at its peer. If the upkeep did that after SUBSCRIBE has replied, PUBLISH could count too few.
+func TestSubscribeTellsANewLinkFirst(t *testing.T) {
+	t.Parallel()
+	c := nodetest.NewCluster(t, 2)
+	a, b, told := c.Nodes[0], c.Nodes[1], 0
+	a.Peers.Bus.EachSubscription = func(begin func(), yield func(bool, string, int) bool) {
+		told++
+		begin()
+		yield(false, "news", told)
+	}
+	c.Run(time.Second)
+	b.Resets++
+	a.Publisher.AwaitSubscribers()
+	for _, arrive := range c.Wire { // without an upkeep
+		arrive()
+	}
+	c.Wire = nil
+	require.Equal(t, 2, b.Publisher.SubscribersElsewhere([]byte("news")))
+	c.Run(time.Second)
+	require.Equal(t, 2, told, "once for each link")
+}

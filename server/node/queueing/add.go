@@ -1,21 +1,16 @@
 package queueing
 
 import (
-	"errors"
 	"slices"
 
 	"github.com/disqo/disqo/aof"
-	"github.com/disqo/disqo/replication"
 	"github.com/disqo/disqo/server/node/shards"
 	"github.com/disqo/disqo/store"
 	"github.com/disqo/disqo/store/jobid"
 	"github.com/disqo/disqo/store/nodeset"
 )
 
-// ErrNoMemoryForOrder is an error of Add. Its text is for clients.
-var ErrNoMemoryForOrder = errors.New("the leader must hold all jobs of an ORDERED queue, and is above 75% of its maxmemory: raise that, or consume jobs")
-
-// Add adds a job and returns its id. It sets ID, External and Unheld in the spec, and Repl and Sync if they are 0: see
+// Add adds a job and returns its id. It sets ID, External, Reserve and Unheld in the spec, and Repl and Sync if they are 0: see
 // fillCopies.
 //
 // With async, the producer does not wait for copies, but there must be enough nodes for them.
@@ -25,50 +20,31 @@ var ErrNoMemoryForOrder = errors.New("the leader must hold all jobs of an ORDERE
 //
 // If the key of the job belongs to another one, the error is *Taken, here or for the Adder.
 //
-// Errors are *replication.Shortage, those of store.Shard.Add, and those of an AOF without space.
+// Errors are *replication.Shortage, those of admission.Gate.Admit and store.Shard.Add, and those of an AOF without space.
 func (qs *Queues) Add(spec *store.Spec, async bool, logged *shards.AOFPos) (id jobid.ID, waits bool, err error) {
-	lowMemory := qs.shards.MemoryLevel() > 0
-	if err = qs.plan(spec, async, lowMemory); err != nil {
+	if err = qs.place(spec, async, store.ElementCost(len(spec.Body))); err != nil {
 		return jobid.ID{}, false, err
 	}
-	if spec.External && qs.rules.Book().For(spec.Queue).Ordered() { // later jobs must wait for this one, so this node must hold it
-		if spec.External = false; lowMemory {
-			return jobid.ID{}, false, ErrNoMemoryForOrder
-		}
-	}
 	spec.ID = qs.peers.Self.NewJobID(jobid.Hash16(spec.Queue), spec.TTL, spec.Retry == 0)
-	need := shards.Reservation{Bytes: spec.PutSize() + aof.RecordOverhead + shards.ChangeSize, Class: aof.Ordinary}
+	need := forNew(spec, spec.PutSize()+aof.RecordOverhead+shards.ChangeSize)
 	var refused error
 	err = qs.shards.Apply(qs.shards.ByHash(spec.ID.Hash()), need, logged,
 		func(s *store.Shard, now int64, fx *store.Effects) { waits, refused = s.Add(now, spec, fx) })
-	return spec.ID, waits, shards.FirstError(err, refused)
+	return spec.ID, waits, shards.FirstError(qs.gate.CountDisk(err), refused)
 }
 
 // AddClaimed adds a job whose key is free.
 func (qs *Queues) AddClaimed(c *store.Claimed) {
 	sh, need := qs.shards.ByHash(c.ID.Hash()), shards.Reservation{Bytes: c.Size + 2*aof.RecordOverhead + shards.ChangeSize, Class: aof.Ordinary}
+	if c.Reserve {
+		need.Class = aof.FollowUp
+	}
 	add := func(refused error) shards.Change {
 		return func(s *store.Shard, now int64, fx *store.Effects) { s.AddClaimed(now, &c.ID, refused, fx) }
 	}
 	if err := qs.shards.Apply(sh, need, &shards.AOFPos{}, add(nil)); err != nil {
-		qs.shards.ApplyUnlogged(sh, add(err))
+		qs.shards.ApplyUnlogged(sh, add(qs.gate.CountDisk(err)))
 	}
-}
-
-// plan decides how many nodes hold a new job. An error says why there are too few nodes.
-func (qs *Queues) plan(spec *store.Spec, async, lowMemory bool) error {
-	qs.fillCopies(spec)
-	copies := spec.Sync
-	if async {
-		copies, spec.Sync = spec.Repl, 1
-	}
-	leaving := qs.peers.Self.Leaving()
-	spec.External, spec.Unheld = leaving || lowMemory, qs.unheld(spec.Queue)
-	view := qs.peers.View()
-	_, err := replication.Plan(replication.Situation{
-		Copies: int(copies), Reachable: view.Reachable.Len(), Full: view.Full.Len(), Leaving: leaving, LowMemory: lowMemory,
-	})
-	return err
 }
 
 // fillCopies sets Repl and Sync if they are 0. If the producer set neither, Sync counts only peers whose links answer,
@@ -78,7 +54,10 @@ func (qs *Queues) fillCopies(spec *store.Spec) {
 	case spec.Repl == 0:
 		spec.Repl, spec.DefaultRepl = uint16(qs.DefaultCopies()), true
 		if spec.Sync == 0 {
-			spec.Sync = qs.ReachableSync()
+			spec.Sync, spec.DefaultSync = 1, true
+			if spec.Repl > 1 {
+				spec.Sync = qs.ReachableSync()
+			}
 		}
 	case spec.Sync == 0:
 		spec.Sync = spec.Repl
@@ -89,7 +68,7 @@ func (qs *Queues) fillCopies(spec *store.Spec) {
 // ReachableSync returns the default of Sync, or the number of nodes that can confirm a job now if that is less. Under the majority
 // rule, it is at least a majority.
 func (qs *Queues) ReachableSync() uint16 {
-	return uint16(max(min(int(qs.defaultSync.Load()), 1+qs.peers.View().Linked.Len()), qs.peers.Voters()/2+1))
+	return uint16(max(min(int(qs.defaultSync.Load()), 1+qs.peers.View().Available().Len()), qs.peers.Voters()/2+1))
 }
 
 // GiveUp ends the wait for copies of a new job, because its producer does not wait any longer. The job is then treated
@@ -107,6 +86,14 @@ func (qs *Queues) GiveUp(id *jobid.ID, logged *shards.AOFPos) (confirmed int, si
 	slices.Sort(silent)
 	return confirmed, silent, ok, err
 }
+
+// KeepWaiting keeps a job that waits for copies from being withdrawn for lack of nodes.
+func (qs *Queues) KeepWaiting(id *jobid.ID) {
+	qs.shards.ApplyUnlogged(qs.shards.ByHash(id.Hash()), func(s *store.Shard, _ int64, _ *store.Effects) { s.KeepWaiting(id) })
+}
+
+// PromisedCopies returns how many nodes hold a job with the default copies when it is confirmed, if all nodes respond.
+func (qs *Queues) PromisedCopies() int { return min(int(qs.defaultSync.Load()), qs.DefaultCopies()) }
 
 // DefaultCopies returns how many nodes hold a job if its producer does not name a number.
 func (qs *Queues) DefaultCopies() int { return min(int(qs.defaultRepl.Load()), qs.peers.Size()) }

@@ -9,7 +9,7 @@ import (
 const (
 	// earlierMessages is how many NEEDEARLIER the node sends. If it has more busy queues and peers, each queue asks less often.
 	earlierMessages = 1000
-	// earlierBatches is how often a shard hands over up to store.MostGiven jobs.
+	// earlierBatches is how often a shard hands over up to store.MaxGiven jobs.
 	earlierBatches = 200
 	// earlierOutbox is how many bytes may wait for a peer that gets more jobs. Copies of new jobs wait behind them.
 	earlierOutbox = 2 << 20
@@ -28,13 +28,13 @@ func (qs *Queues) KeepOrder() {
 	if len(busy) == 0 {
 		return
 	}
-	nodes := qs.peers.View().Linked
+	nodes := qs.peers.View().Available()
 	for _, sh := range busy {
 		qs.shards.ApplyUnlogged(sh, func(s *store.Shard, now int64, fx *store.Effects) {
 			s.RequestEarlier(now, nodes, max(1, earlierMessages/len(busy)), fx)
 		})
 		for batch, more := 0, true; more && batch < earlierBatches; batch++ {
-			err := qs.shards.Apply(sh, shards.ForJobs(store.MostGiven), &shards.AOFPos{}, func(s *store.Shard, now int64, fx *store.Effects) {
+			err := qs.shards.Apply(sh, shards.ForJobs(store.MaxGiven), &shards.AOFPos{}, func(s *store.Shard, now int64, fx *store.Effects) {
 				more = s.GiveEarlier(now, qs.hasRoomForJobs, fx)
 			})
 			if err != nil {
@@ -60,4 +60,37 @@ func (qs *Queues) RequestJobs() {
 				func(s *store.Shard, now int64, fx *store.Effects) { s.RequestForWaiters(now, fx) })
 		}
 	}
+}
+
+// Offers returns the first jobs of a queue that can be pulled from this node, up to n.
+func (qs *Queues) Offers(name []byte, n int) (offers []store.Offer) {
+	qs.shards.ReadSettled(qs.shards.ByQueue(name), func(s *store.Shard) { offers = s.Offers(qs.clock.Now(), name, n) })
+	return offers
+}
+
+// InTransit reports whether jobs of a queue may be on their way from this node to another one.
+func (qs *Queues) InTransit(name []byte) (may bool) {
+	qs.shards.ByQueue(name).Read(func(s *store.Shard) { may = s.MayHaveJobsInTransit(qs.clock.Now(), name) })
+	return may
+}
+
+// BeginPull prepares a queue for the jobs that this node is about to pull, and reports whether it takes any.
+func (qs *Queues) BeginPull(name []byte) (takes bool) {
+	qs.shards.ApplyUnlogged(qs.shards.ByQueue(name), func(s *store.Shard, now int64, _ *store.Effects) { takes = s.BeginPull(now, name) })
+	return takes
+}
+
+// Give hands up to n of the first jobs of a queue over to a peer that pulls them. It stops early if the link is busy.
+func (qs *Queues) Give(name []byte, to uint16, n int) error {
+	for n > 0 {
+		given, batch := 0, min(n, store.MaxGiven)
+		err := qs.shards.Apply(qs.shards.ByQueue(name), shards.ForJobs(batch), &shards.AOFPos{}, func(s *store.Shard, now int64, fx *store.Effects) {
+			given = s.Give(now, name, to, batch, fx)
+		})
+		if given == 0 || !qs.hasRoomForJobs(to) {
+			return err
+		}
+		n -= given
+	}
+	return nil
 }

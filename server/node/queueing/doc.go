@@ -1,5 +1,5 @@
 // Package queueing runs the commands of clients on the queues and lists of this node. Each becomes one change of a shard, or a few. The
-// package has no lock. Commands that must run at the owner of a job are in package errand.
+// package has no lock. Commands that must run at the owner of a job are in package ownercall.
 //
 //	add.go            add a job; read it first
 //	queues.go         the state, and the default numbers of copies

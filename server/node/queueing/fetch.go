@@ -15,7 +15,7 @@ import (
 // yield runs under a shard's lock, so it must not block. The job's memory is valid only during the call.
 //
 // If there is an error, Fetch stops, and the jobs that it has delivered stay delivered.
-func (qs *Queues) Fetch(queues [][]byte, how store.Taking, count int, logged *shards.AOFPos, yield func(*store.Job) bool) (got int, err error) {
+func (qs *Queues) Fetch(queues [][]byte, how store.FetchOptions, count int, logged *shards.AOFPos, yield func(*store.Job) bool) (got int, err error) {
 	perQueue := 1
 	if len(queues) == 1 {
 		perQueue = shards.FetchBatch
@@ -48,9 +48,9 @@ func (qs *Queues) Fetch(queues [][]byte, how store.Taking, count int, logged *sh
 	return got, nil
 }
 
-// FetchBeside is Fetch beside another node, which takes the turns of the queues that are nil here. shares says how many jobs these have
-// there, and is used up. Their turns count towards count.
-func (qs *Queues) FetchBeside(queues [][]byte, shares []int, how store.Taking, count int, logged *shards.AOFPos, yield func(*store.Job) bool) (got int, err error) {
+// FetchBeside delivers jobs from queues in turn. Another node takes the turns of the queues that are nil here. shares says how
+// many jobs these have there, and is used up. Their turns count towards count.
+func (qs *Queues) FetchBeside(queues [][]byte, shares []int, how store.FetchOptions, count int, logged *shards.AOFPos, yield func(*store.Job) bool) (got int, err error) {
 	more, empty := true, make([]bool, len(queues))
 	for ownLeft := true; ownLeft; {
 		ownLeft = false
@@ -73,8 +73,8 @@ func (qs *Queues) FetchBeside(queues [][]byte, shares []int, how store.Taking, c
 	return got, err
 }
 
-// FetchUrgent is Fetch for one job: the most urgent one of all queues, and among those the oldest.
-func (qs *Queues) FetchUrgent(queues [][]byte, how store.Taking, logged *shards.AOFPos, yield func(*store.Job) bool) (got int, err error) {
+// FetchUrgent delivers one job: the most urgent one of all queues, and among those the oldest.
+func (qs *Queues) FetchUrgent(queues [][]byte, how store.FetchOptions, logged *shards.AOFPos, yield func(*store.Job) bool) (got int, err error) {
 	for len(queues) > 1 {
 		best, first := -1, store.Urgency{}
 		for i, name := range queues {
@@ -96,8 +96,8 @@ func (qs *Queues) FetchUrgent(queues [][]byte, how store.Taking, logged *shards.
 	return qs.Fetch(queues, how, 1, logged, yield)
 }
 
-// Lease is Fetch for a certain job; see store.Shard.Lease.
-func (qs *Queues) Lease(id *jobid.ID, how store.Taking, logged *shards.AOFPos, yield func(*store.Job) bool) (got int, err error) {
+// Lease delivers a certain job that is queued, delayed or dead, if the limits of its queue let it go next.
+func (qs *Queues) Lease(id *jobid.ID, how store.FetchOptions, logged *shards.AOFPos, yield func(*store.Job) bool) (got int, err error) {
 	err = qs.shards.Apply(qs.shards.ByHash(id.Hash()), shards.ForJobs(2), logged, func(s *store.Shard, now int64, fx *store.Effects) {
 		if j := s.Lease(now, id, how, fx); j != nil {
 			got = 1
@@ -123,12 +123,21 @@ func (qs *Queues) Kick(name []byte, count int, logged *shards.AOFPos) (kicked in
 }
 
 // SetPause pauses a queue or ends its pause. With bcast, this is valid for all nodes, also for those that join or
-// return later.
+// return later. It also ends a store.ImportHold.
 func (qs *Queues) SetPause(name []byte, p store.Pause, bcast bool, logged *shards.AOFPos) error {
 	var refused error
 	err := qs.shards.Apply(qs.shards.ByQueue(name), forPause(name), logged,
 		func(s *store.Shard, now int64, fx *store.Effects) { refused = s.SetPause(now, name, p, bcast, fx) })
-	return shards.FirstError(err, refused)
+	if err = shards.FirstError(err, refused); err != nil || !qs.HasImportHold(name) {
+		return err
+	}
+	return qs.PauseFor(name, 0, logged)
+}
+
+// HasImportHold reports whether an unfinished import has stopped the deliveries of a queue.
+func (qs *Queues) HasImportHold(name []byte) (held bool) {
+	qs.shards.ByQueue(name).Read(func(s *store.Shard) { held = s.ModeOf(qs.clock.Now(), string(name)).Held })
+	return held
 }
 
 // OperatorPause returns what PAUSE has set for a queue at this node.

@@ -80,7 +80,7 @@ func TestBlockThatFailsLosesNoJob(t *testing.T) {
 			}
 		})
 		w := nodetest.NewWaiter()
-		tk, err := n.Queues.Block([][]byte{[]byte("a"), []byte("b")}, store.Taking{}, w)
+		tk, err := n.Queues.Block([][]byte{[]byte("a"), []byte("b")}, store.FetchOptions{}, w)
 		if err == nil {
 			<-w.Woken
 			n.Queues.Unblock(tk)
@@ -144,7 +144,7 @@ func TestConcurrentHandOff(t *testing.T) {
 		wg.Go(func() {
 			for {
 				w := nodetest.NewWaiter()
-				tk, err := n.Queues.Block(queues, store.Taking{}, w)
+				tk, err := n.Queues.Block(queues, store.FetchOptions{}, w)
 				if err != nil {
 					t.Error(err)
 					return

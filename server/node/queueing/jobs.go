@@ -6,7 +6,7 @@ import (
 	"github.com/disqo/disqo/store/jobid"
 )
 
-// The methods in this file change this node's copy of a job; commands for its owner are in package errand. After an error,
+// The methods in this file change this node's copy of a job; commands for its owner are in package ownercall. After an error,
 // usually because the AOF had no space, the job has not changed. The methods of store.Shard with the same names say more.
 
 // Delivered is the id of a job, with the token of a delivery or 0.
@@ -56,4 +56,9 @@ func (qs *Queues) Return(id *jobid.ID, lease int64, turn uint8) (ok bool) {
 		ok = s.Return(now, id, lease, turn, fx)
 	})
 	return ok
+}
+
+// FreeKeptKey frees the unique key that this node keeps of a job that has ended.
+func (qs *Queues) FreeKeptKey(id *jobid.ID, logged *shards.AOFPos) error {
+	return qs.shards.OnJob(id, logged, func(s *store.Shard, _ int64, fx *store.Effects) { s.FreeKeptKey(id, fx) })
 }

@@ -7,16 +7,17 @@ import (
 	"github.com/disqo/disqo/store/jobid"
 )
 
-// The methods in this file change the middle of a list. They need a Hold.
+// The methods in this file change the middle of a list. They need a TxLock.
 
-// Insert is Push for one element in a gap.
+// Insert adds one element in a gap of a list.
 func (qs *Queues) Insert(p *Push, g store.Gap) (waiting int, err error) {
 	sh, crowded := qs.shards.ByQueue(p.Queue), false
 	insert := func(s *store.Shard, now int64, spec *store.Spec, fx *store.Effects) (waits bool, err error) {
 		waits, crowded, err = s.Insert(now, spec, g, fx)
 		return waits, err
 	}
-	if waiting, err = qs.addElement(p, insert); !crowded {
+	waiting, err = qs.addElement(p, insert)
+	if !crowded {
 		return waiting, err
 	}
 	var shifts []store.Shift
@@ -27,7 +28,7 @@ func (qs *Queues) Insert(p *Push, g store.Gap) (waiting int, err error) {
 	return qs.addElement(p, insert)
 }
 
-// Set is Push for one element that replaces the job at a position, which counts from the left and must exist.
+// Set replaces the element at a position, which counts from the left and must exist.
 func (qs *Queues) Set(p *Push, at int) (waiting int, err error) {
 	return qs.replacing().addElement(p, func(s *store.Shard, now int64, spec *store.Spec, fx *store.Effects) (bool, error) {
 		return s.Set(now, spec, at, fx)
@@ -45,12 +46,12 @@ func (qs *Queues) addElement(p *Push, add func(*store.Shard, int64, *store.Spec,
 	spec.ID, spec.Body = qs.peers.Self.NewJobID(jobid.Hash16(p.Queue), spec.TTL, spec.Retry == 0), p.Bodies[0]
 	var waits bool
 	var refused error
-	need := shards.Reservation{Bytes: g.AOFBytes + qs.removalSize(p.Queue), Class: aof.Ordinary}
+	need := forNew(&spec, g.AOFBytes+qs.removalSize(p.Queue))
 	err = qs.shards.Apply(qs.shards.ByQueue(p.Queue), need, nil, func(s *store.Shard, now int64, fx *store.Effects) { waits, refused = add(s, now, &spec, fx) })
 	if waits {
 		waiting = 1
 	}
-	return waiting, shards.FirstError(err, refused)
+	return waiting, shards.FirstError(qs.gate.CountDisk(err), refused)
 }
 
 // Rename replaces a list by another one, which must have jobs. They keep their order, age and expiry time.
@@ -64,7 +65,7 @@ func (qs *Queues) Rename(from, to []byte) error {
 	if replaced > 0 {
 		qs = qs.replacing()
 	}
-	err := qs.PreparePush(to, false, qs.growthByRename(to, shifts))
+	err := qs.PreparePush(to, qs.growthByRename(to, shifts))
 	if err == nil && qs.shards.IsSortedSet(from) {
 		err = qs.PrepareMembers(to)
 	}
@@ -119,5 +120,8 @@ func (qs *Queues) shift(from, to []byte, shifts []store.Shift) (refused error) {
 	return refused
 }
 
-// replacing returns the Queues for a command in a Hold that replaces jobs.
-func (qs *Queues) replacing() *Queues { return &Queues{qs.state, qs.shards.Replacing()} }
+// replacing returns the Queues for a command in a TxLock that replaces jobs.
+func (qs *Queues) replacing() *Queues {
+	replacing := qs.Through(qs.shards.Replacing())
+	return &replacing
+}

@@ -6,14 +6,14 @@ import (
 	"github.com/disqo/disqo/store"
 )
 
-// SetExpiry sets when a list expires, in milliseconds of the node's clock; 0: never. It needs a Hold.
+// SetExpiry sets when a list expires, in milliseconds of the node's clock; 0: never. It needs a TxLock.
 func (qs *Queues) SetExpiry(name []byte, at int64) error {
 	return qs.shards.Apply(qs.shards.ByQueue(name), shards.Reservation{Bytes: shards.ChangeSize + len(name), Class: aof.Urgent}, nil,
 		func(s *store.Shard, now int64, fx *store.Effects) { s.SetExpiry(now, name, at, fx) })
 }
 
 // ExpireLists deletes the lists whose time has come. The timers do that too, but a command must not see one a moment later.
-// It must not be called in a Hold.
+// It must not be called in a TxLock.
 func (qs *Queues) ExpireLists() {
 	if !qs.shards.HasExpiringLists() {
 		return
@@ -32,7 +32,8 @@ func (qs *Queues) ExpireLists() {
 func (qs *Queues) AnnounceExpired() {
 	for _, sh := range qs.shards.All() {
 		some := false
-		if sh.Read(func(s *store.Shard) { some = s.HasExpired() }); some {
+		sh.Read(func(s *store.Shard) { some = s.HasExpired() })
+		if some {
 			_ = qs.shards.Apply(sh, shards.ForJobs(listBatch), &shards.AOFPos{}, (*store.Shard).TellExpired)
 		}
 	}

@@ -3,14 +3,14 @@ package queueing
 import (
 	"slices"
 
-	"github.com/disqo/disqo/aof"
 	"github.com/disqo/disqo/server/node/shards"
 	"github.com/disqo/disqo/store"
 	"github.com/disqo/disqo/store/jobid"
 	"github.com/disqo/disqo/store/planted"
 )
 
-// PushMark goes with the pushes of a forwarded command, so that a second attempt adds no element again. See store/shard_list_repeats.go.
+// PushMark goes with the pushes of a forwarded command, so that a second attempt adds no element again.
+// See store/internal/protocol/list_repeats.go.
 type PushMark struct {
 	jobid.Seed       // its node is the leader of the first attempt
 	TriedAt    int64 // when an attempt began that may have run, in milliseconds; 0: there was none
@@ -18,7 +18,7 @@ type PushMark struct {
 
 // NewPushMark returns the mark for a first attempt at a peer. ok is false if there is no link to that peer.
 func (qs *Queues) NewPushMark(leader uint16) (m PushMark, ok bool) {
-	if !qs.peers.View().Current.Has(leader) {
+	if !qs.peers.View().Connected.Has(leader) {
 		return m, false
 	}
 	id := qs.peers.Index.ID(leader)
@@ -26,7 +26,8 @@ func (qs *Queues) NewPushMark(leader uint16) (m PushMark, ok bool) {
 	return m, true
 }
 
-// pushOnce is the rest of Push if that has a mark. It advances the seed.
+// pushOnce pushes elements whose ids come from the mark, so that a push which is repeated after a failover adds nothing twice. It
+// advances the seed.
 func (qs *Queues) pushOnce(p *Push, g Growth, logged *shards.AOFPos) (length, waiting int, err error) {
 	specs, hash := []store.Spec{p.Spec}, jobid.Hash16(p.Queue) // one fits on the stack
 	if len(p.Bodies) > 1 {
@@ -41,10 +42,10 @@ func (qs *Queues) pushOnce(p *Push, g Growth, logged *shards.AOFPos) (length, wa
 	}
 	earlier := qs.earlierAttempt(p.Mark, &p.ID)
 	var refused error
-	err = qs.shards.Apply(qs.shards.ByHash(hash), shards.Reservation{Bytes: g.AOFBytes, Class: aof.Ordinary}, logged, func(s *store.Shard, now int64, fx *store.Effects) {
+	err = qs.shards.Apply(qs.shards.ByHash(hash), forNew(&p.Spec, g.AOFBytes), logged, func(s *store.Shard, now int64, fx *store.Effects) {
 		length, waiting, refused = s.PushOnce(now, specs, p.Existing, earlier, fx)
 	})
-	return length, waiting, shards.FirstError(err, refused)
+	return length, waiting, shards.FirstError(qs.gate.CountDisk(err), refused)
 }
 
 // earlierAttempt returns what a mark, which may be nil, says about that. id is one that the mark has made.

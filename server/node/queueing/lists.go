@@ -5,13 +5,14 @@ import (
 	"slices"
 
 	"github.com/disqo/disqo/aof"
+	"github.com/disqo/disqo/server/node/admission"
 	"github.com/disqo/disqo/server/node/shards"
 	"github.com/disqo/disqo/store"
 	"github.com/disqo/disqo/store/jobid"
 )
 
 // The methods in this file use a queue as a list of Redis. Push and Move are atomic by themselves. The others work in
-// batches, so a caller makes them atomic with a Hold.
+// batches, so a caller makes them atomic with a TxLock.
 
 // listBatch is how many jobs of a list are read or removed before the shard's lock is released for a moment.
 const listBatch = 256
@@ -28,7 +29,7 @@ type Push struct {
 
 // Growth is what pushes add to the memory and to the AOF.
 type Growth struct {
-	memory   int64
+	Memory   int64
 	AOFBytes int
 }
 
@@ -36,24 +37,31 @@ type Growth struct {
 func (qs *Queues) AddGrowth(g *Growth, queue []byte, bodies [][]byte) {
 	record := store.ElementSize(queue, qs.DefaultCopies()) + aof.RecordOverhead
 	for _, body := range bodies {
-		g.memory += store.ElementCost(len(body))
+		g.Memory += store.ElementCost(len(body))
 		g.AOFBytes += record + len(body)
 	}
 	g.AOFBytes += shards.ChangeSize + len(queue) // the note about the list, and a delivery
 }
 
-// HasMemory reports whether the node takes new elements of that size. Unlike ADDJOB, a push is not passed to other nodes
-// when memory is low, since that would tear the list apart.
-func (qs *Queues) HasMemory(g Growth) bool { return qs.shards.HasMemory(g.memory) }
+// admit returns why the node has no memory for elements. Unlike ADDJOB, a push is not passed on to other nodes, since that would tear
+// the list apart. The owner of a TxLock asks for itself, once for all its pushes.
+func (qs *Queues) admit(spec *store.Spec, growth int64) error {
+	if qs.shards.InTxLock() || spec.Replaces {
+		return nil
+	}
+	spec.Replaces = growth <= 0
+	return qs.gate.Admit(spec.Queue, growth, admission.ClassOf(spec))
+}
 
 // Push adds jobs to one end of a list: all of them, or none if there is an error. It returns the length of the list, and
-// for how many jobs the producer must wait. The owner of a Hold checks HasMemory itself, once for all its pushes.
+// for how many jobs the producer must wait.
 func (qs *Queues) Push(p *Push, logged *shards.AOFPos) (length, waiting int, err error) {
 	var g Growth
-	if qs.AddGrowth(&g, p.Queue, p.Bodies); !qs.shards.Held() && !qs.HasMemory(g) {
-		return 0, 0, shards.ErrMemory
-	}
+	qs.AddGrowth(&g, p.Queue, p.Bodies)
 	spec := &p.Spec
+	if err := qs.admit(spec, g.Memory); err != nil {
+		return 0, 0, err
+	}
 	if err := qs.planPush(spec); err != nil {
 		return 0, 0, err
 	}
@@ -70,30 +78,23 @@ func (qs *Queues) Push(p *Push, logged *shards.AOFPos) (length, waiting int, err
 		specs[i].ID, specs[i].Body = spec.ID, body
 	}
 	var refused error
-	err = qs.shards.Apply(qs.shards.ByHash(hash), shards.Reservation{Bytes: g.AOFBytes, Class: aof.Ordinary}, logged, func(s *store.Shard, now int64, fx *store.Effects) {
+	err = qs.shards.Apply(qs.shards.ByHash(hash), forNew(spec, g.AOFBytes), logged, func(s *store.Shard, now int64, fx *store.Effects) {
 		length, waiting, refused = s.Push(now, specs, p.Existing, fx)
 	})
-	return length, waiting, shards.FirstError(err, refused)
+	return length, waiting, shards.FirstError(qs.gate.CountDisk(err), refused)
 }
 
-// planPush completes the spec of elements, apart from id and body.
+// planPush completes the spec of elements, apart from id and body. A node that leaves holds them too, and hands them over later.
 func (qs *Queues) planPush(spec *store.Spec) error {
 	if spec.TTL == 0 {
 		spec.TTL = store.Forever
 	}
-	err := qs.plan(spec, false, false)
-	spec.External = false // a node that leaves hands the elements over later, like its other jobs
-	return err
+	return qs.checkPeers(spec, qs.complete(spec, false))
 }
 
-// PreparePush returns why a push or a move to a list would be refused, apart from memory and the AOF. It needs a Hold. copies
-// says that the elements are new, and need copies. more is all that the list gets in the Hold.
-func (qs *Queues) PreparePush(name []byte, copies bool, more store.Load) (refused error) {
-	if copies {
-		if err := qs.plan(&store.Spec{}, false, false); err != nil {
-			return err
-		}
-	}
+// PreparePush returns why a list would refuse a push or a move, apart from memory, the AOF and copies. It needs a TxLock. more is all
+// that the list gets.
+func (qs *Queues) PreparePush(name []byte, more store.Load) (refused error) {
 	_ = qs.shards.Apply(qs.shards.ByQueue(name), shards.Reservation{}, nil, func(s *store.Shard, now int64, _ *store.Effects) {
 		refused = s.PreparePush(now, name, more, qs.unheld(name))
 	})
@@ -118,7 +119,7 @@ func (qs *Queues) List(name []byte, side store.Side, from, count int, yield func
 const findBatch = 8192
 
 // Find calls found with the positions of a body among the first count jobs of a list, counted from side, until found returns
-// false. It needs a Hold.
+// false. It needs a TxLock.
 func (qs *Queues) Find(name, body []byte, side store.Side, count int, found func(at int) bool) {
 	for from := 0; from >= 0 && from < count; {
 		qs.shards.ByQueue(name).Read(func(s *store.Shard) { from = s.Find(name, body, side, from, min(findBatch, count-from), found) })
@@ -126,7 +127,7 @@ func (qs *Queues) Find(name, body []byte, side store.Side, count int, found func
 }
 
 // RemoveEqual deletes up to most jobs of a list that have the given body. It begins at the given end, and returns how
-// many it deleted. It needs a Hold.
+// many it deleted. It needs a TxLock.
 func (qs *Queues) RemoveEqual(name, body []byte, side store.Side, most int) (deleted int, err error) {
 	var found []int
 	qs.Find(name, body, side, math.MaxInt32, func(at int) bool {
@@ -136,7 +137,7 @@ func (qs *Queues) RemoveEqual(name, body []byte, side store.Side, most int) (del
 	return len(found), qs.remove(name, len(found), func(i int) (store.Side, int) { return side, found[i] })
 }
 
-// Trim deletes so many jobs at the left and at the right end of a list. It needs a Hold.
+// Trim deletes so many jobs at the left and at the right end of a list. It needs a TxLock.
 func (qs *Queues) Trim(name []byte, left, right int) error {
 	return qs.remove(name, left+right, func(i int) (store.Side, int) {
 		if i < left {
@@ -146,7 +147,7 @@ func (qs *Queues) Trim(name []byte, left, right int) error {
 	})
 }
 
-// DeleteLists deletes all queued jobs of some lists, and returns how many of the lists had any. It needs a Hold.
+// DeleteLists deletes all queued jobs of some lists, and returns how many of the lists had any. It needs a TxLock.
 func (qs *Queues) DeleteLists(names [][]byte) (deleted int, err error) {
 	lengths, bytes := make(map[string]int, len(names)), 0
 	for _, name := range names {
@@ -190,6 +191,14 @@ func (qs *Queues) remove(name []byte, count int, position func(i int) (store.Sid
 // removalSize returns what the removal of an element usually writes to the AOF, in bytes.
 func (qs *Queues) removalSize(name []byte) int {
 	return store.RemovalSize(name, qs.DefaultCopies()) + aof.RecordOverhead
+}
+
+// SetFilledBy says at which end producers add to a list; 0 leaves that to the next push or pop. It reports whether the list has queued
+// jobs, and needs a TxLock.
+func (qs *Queues) SetFilledBy(name []byte, side store.Side) (exists bool, err error) {
+	err = qs.shards.Apply(qs.shards.ByQueue(name), shards.Reservation{Bytes: shards.ChangeSize + len(name), Class: aof.Urgent}, nil,
+		func(s *store.Shard, now int64, fx *store.Effects) { exists = s.SetFilledBy(now, name, side, fx) })
+	return exists, err
 }
 
 // Touch counts as a change of a list, if it has jobs.

@@ -8,22 +8,14 @@ import (
 	"github.com/disqo/disqo/store/wire"
 )
 
-// movesWhenFull is how many acknowledged jobs a node without memory may have, and still move elements.
-const movesWhenFull = 10_000
-
-// MovesWhenFull reports whether the node moves elements although its memory is full. A move adds no element, but the
-// old id stays as an acknowledged job until all holders know. That is long if one of them is down.
-func (qs *Queues) MovesWhenFull() bool {
-	return qs.shards.Counts().Jobs[store.ClassAcked] < movesWhenFull
-}
-
 // Move moves a job from one queue to another, and reports whether there was one. m.NewID is set by Move, so m can be used
 // for Block afterwards. look is called with the job, under the locks of two shards, so it must not block.
 func (qs *Queues) Move(m *store.Move, look func(*store.Job), logged *shards.AOFPos) (moved bool, err error) {
 	hash := qs.prepareMove(m)
 	var refused error
 	err = qs.shards.ChangeTwo(qs.shards.ByQueue(m.From), qs.shards.ByHash(hash), qs.forMove(m), logged, func(from, to *store.Shard, now int64, fx *store.Effects) {
-		if refused = store.ErrNoMemory; to.MayName(m.To) {
+		refused = store.ErrNoMemory
+		if to.MayName(m.To) {
 			moved, refused = store.MoveJob(now, from, to, m, look, fx)
 		}
 	})
@@ -43,7 +35,7 @@ func (qs *Queues) prepareMove(m *store.Move) (hash uint16) {
 }
 
 // ServeMover moves a job for a waiter whose turn has come. If the AOF has no space for that, the waiter gets the error.
-func (qs *Queues) ServeMover(t *store.Ticket) {
+func (qs *Queues) ServeMover(t store.Mover) {
 	m := t.Move()
 	serve := func(need shards.Reservation, refused error) error {
 		return qs.shards.ChangeTwo(qs.shards.ByQueue(m.From), qs.shards.ByQueue(m.To), need, &shards.AOFPos{}, func(from, to *store.Shard, now int64, fx *store.Effects) {
@@ -100,5 +92,5 @@ func (qs *Queues) AnnounceMove(m store.Moved) {
 
 // toMove returns the reservation for a job with a body of that size that moves to a queue.
 func toMove(size int, queue []byte) shards.Reservation {
-	return shards.Reservation{Bytes: size + 3*len(queue) + 2*shards.ChangeSize, Class: aof.Ordinary}
+	return shards.Reservation{Bytes: size + 3*len(queue) + 2*shards.ChangeSize, Class: aof.FollowUp}
 }

@@ -15,7 +15,8 @@ func (qs *Queues) shardOf(n jobid.Number) *shards.Shard {
 	low, high := n.Hashes()
 	for _, sh := range qs.shards.All()[low>>qs.shards.HashShift : high>>qs.shards.HashShift] {
 		found := false
-		if sh.Read(func(s *store.Shard) { found = s.Status(0, n).Job != nil }); found {
+		sh.Read(func(s *store.Shard) { found = s.Status(0, n).Job != nil })
+		if found {
 			return sh
 		}
 	}
@@ -38,7 +39,8 @@ type Decision struct {
 	OutlastsDelay bool // a NACK extends the TTL if its delay leaves the job no time to run
 }
 
-// ChangeIf is Look, and runs a command for the job in the same step if decide returns true. It reports whether the job has changed.
+// ChangeIf shows decide the status of a job, and runs the chosen command under the same lock if decide returns true. It reports
+// whether the job has changed.
 func (qs *Queues) ChangeIf(n jobid.Number, logged *shards.AOFPos, decide func(store.Status) (Decision, bool)) (changed bool, err error) {
 	var refused error
 	err = qs.shards.Apply(qs.shardOf(n), shards.ForJobs(2), logged, func(s *store.Shard, now int64, fx *store.Effects) {
@@ -62,7 +64,7 @@ func (qs *Queues) ChangeIf(n jobid.Number, logged *shards.AOFPos, decide func(st
 }
 
 func runHere(s *store.Shard, now int64, c wire.Command, t wire.Target, fx *store.Effects) (changed bool, err error) {
-	r, _, err := s.Run(now, &wire.Order{Command: c, TakeOver: true}, &t, nil, fx)
+	r, _, err := s.Run(now, &wire.Request{Command: c, TakeOver: true}, &t, nil, fx)
 	return r.Value > 0, err
 }
 
@@ -104,7 +106,8 @@ func (qs *Queues) ChangeFirst(name []byte, phase store.State, count int, op wire
 		err = qs.shards.Apply(qs.withAgenda(name), shards.ForJobs(2*(end-done)), logged, func(s *store.Shard, now int64, fx *store.Effects) {
 			for ; done < end; done++ {
 				j := s.First(name, phase)
-				if more = j != nil; more {
+				more = j != nil
+				if more {
 					more, refused = runHere(s, now, wire.Command{Op: op}, wire.Target{ID: j.ID}, fx)
 				}
 				if !more {

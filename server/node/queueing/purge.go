@@ -17,24 +17,74 @@ const purgeBatch = 256
 // A purge of all classes also frees the keys that FOR keeps of finished jobs. If there are any, all nodes free theirs,
 // also without bcast: a key is taken as long as one node has it.
 func (qs *Queues) Purge(name []byte, classes store.Classes, bcast bool, logged *shards.AOFPos) (deleted int, err error) {
-	if classes == store.Purgeable {
-		classes |= store.PurgeKeys
-	}
-	sh := qs.shards.ByQueue(name)
 	var p *store.Purging
 	var refused error
-	err = qs.shards.Apply(sh, shards.Reservation{}, logged, func(s *store.Shard, now int64, fx *store.Effects) {
-		if p = s.BeginPurge(now, name, classes); !bcast {
+	err = qs.shards.Apply(qs.shards.ByQueue(name), shards.Reservation{}, logged, func(s *store.Shard, now int64, fx *store.Effects) {
+		p = s.BeginPurge(now, name, withKeys(classes))
+		if !bcast {
 			return
 		}
-		if refused = s.MaySet(name); refused == nil {
-			s.PurgeElsewhere(name, classes, p.ToldAt, fx)
-			s.PurgeArrivals(now, p)
+		refused = s.MaySet(name)
+		if refused == nil {
+			announcePurge(s, now, p, fx)
 		}
 	})
 	if err = shards.FirstError(err, refused); err != nil {
 		return 0, err
 	}
+	return qs.runPurge(p, bcast, logged)
+}
+
+// withKeys adds the kept keys to a purge of all classes.
+func withKeys(classes store.Classes) store.Classes {
+	if classes == store.Purgeable {
+		return classes | store.PurgeKeys
+	}
+	return classes
+}
+
+func announcePurge(s *store.Shard, now int64, p *store.Purging, fx *store.Effects) {
+	s.PurgeElsewhere([]byte(p.Queue), p.Classes, p.ToldAt, fx)
+	s.PurgeArrivals(now, p)
+}
+
+// PlanPurge returns a purge for all nodes of the jobs that belong to some classes now. It has no effect until BroadcastPurge.
+func (qs *Queues) PlanPurge(name []byte, classes store.Classes) (p *store.Purging, err error) {
+	qs.shards.ApplyUnlogged(qs.shards.ByQueue(name), func(s *store.Shard, now int64, _ *store.Effects) {
+		p, err = s.BeginPurge(now, name, withKeys(classes)), s.MaySet(name)
+	})
+	return p, err
+}
+
+// DatePurge returns the date for a later purge of a queue, which spares the jobs that this node adds from now on.
+func (qs *Queues) DatePurge(name []byte) (d store.PurgeDate) {
+	qs.shards.ApplyUnlogged(qs.shards.ByQueue(name), func(s *store.Shard, now int64, _ *store.Effects) { d = s.DatePurge(now) })
+	d.Node = qs.peers.Self.Prefix()
+	return d
+}
+
+// BroadcastPurge runs a planned purge like Purge with bcast.
+func (qs *Queues) BroadcastPurge(p *store.Purging, logged *shards.AOFPos) error {
+	qs.shards.ApplyUnlogged(qs.shards.ByQueue([]byte(p.Queue)), func(s *store.Shard, now int64, fx *store.Effects) { announcePurge(s, now, p, fx) })
+	_, err := qs.runPurge(p, true, logged)
+	return err
+}
+
+// ownPurgeSteps bounds a call of PurgeOwn, so that it ends long before the client's node gives up.
+const ownPurgeSteps = 128
+
+// PurgeOwn goes on for a while with a purge of the jobs that this node answers for.
+func (qs *Queues) PurgeOwn(name []byte, p *store.OwnPurge, logged *shards.AOFPos) (err error) {
+	for step := 0; step < ownPurgeSteps && err == nil && !p.Done(); step++ {
+		err = qs.shards.Apply(qs.shards.ByQueue(name), shards.ForJobs(purgeBatch), logged,
+			func(s *store.Shard, now int64, fx *store.Effects) { s.PurgeOwn(now, name, p, purgeBatch, fx) })
+	}
+	return err
+}
+
+// runPurge does this node's share of a purge that has begun.
+func (qs *Queues) runPurge(p *store.Purging, bcast bool, logged *shards.AOFPos) (deleted int, err error) {
+	sh := qs.shards.ByQueue([]byte(p.Queue))
 	for done := false; err == nil && !done; {
 		err = qs.shards.Apply(sh, shards.ForJobs(purgeBatch), logged,
 			func(s *store.Shard, now int64, fx *store.Effects) { done = s.PurgeStep(now, p, purgeBatch, fx) })
@@ -42,7 +92,7 @@ func (qs *Queues) Purge(name []byte, classes store.Classes, bcast bool, logged *
 	switch {
 	case err != nil:
 	case bcast:
-		err = qs.endBroadcastPurge(p, classes, logged)
+		err = qs.endBroadcastPurge(p, p.Classes, logged)
 	case p.Freed > 0 && qs.peers.Size() > 1:
 		err = qs.endBroadcastPurge(p, store.PurgeKeys, logged)
 	}

@@ -112,7 +112,8 @@ func TestLatePurgeDoesNotGoByOldNews(t *testing.T) {
 		_, err := nodetest.BuryHere(a.Node, &id, "")
 		require.NoError(t, err)
 		c.Run(time.Second)
-		if away.Cut = true; classes == stateDead {
+		away.Cut = true
+		if classes == stateDead {
 			_, err = nodetest.RunHere(a.Node, wire.OpKick, &id, &shards.AOFPos{})
 			require.NoError(t, err)
 		}

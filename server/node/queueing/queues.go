@@ -3,17 +3,19 @@ package queueing
 import (
 	"sync/atomic"
 
+	"github.com/disqo/disqo/server/node/admission"
 	"github.com/disqo/disqo/server/node/clock"
 	"github.com/disqo/disqo/server/node/peers"
 	"github.com/disqo/disqo/server/node/rulebook"
 	"github.com/disqo/disqo/server/node/shards"
-	"github.com/disqo/disqo/server/stats"
+	"github.com/disqo/disqo/server/node/stats"
 )
 
-// Queues changes the queues of a node. All methods are safe for concurrent use, except in a Hold.
+// Queues changes the queues of a node. All methods are safe for concurrent use, except in a TxLock.
 type Queues struct {
 	*state
 	shards *shards.Shards
+	gate   admission.Gate
 }
 
 // state is what Queues shares with the results of Through.
@@ -28,12 +30,12 @@ type state struct {
 }
 
 // New returns the Queues of a node.
-func New(c clock.Clock, p *peers.Peers, ss *shards.Shards, rules *rulebook.Rules, totals *stats.Cluster) Queues {
-	return Queues{&state{clock: c, peers: p, rules: rules, stats: totals}, ss}
+func New(c clock.Clock, p *peers.Peers, ss *shards.Shards, gate admission.Gate, rules *rulebook.Rules, totals *stats.Cluster) Queues {
+	return Queues{&state{clock: c, peers: p, rules: rules, stats: totals}, ss, gate}
 }
 
-// Through returns the Queues for the shards of a Hold or a Replacement.
-func (qs *Queues) Through(ss *shards.Shards) Queues { return Queues{qs.state, ss} }
+// Through returns the Queues for the shards of a TxLock or a Replacement.
+func (qs *Queues) Through(ss *shards.Shards) Queues { return Queues{qs.state, ss, qs.gate.Through(ss)} }
 
 // SetDefaults sets the copies of a job whose producer does not name a number. repl nodes hold the job, or all nodes if there are fewer.
 // The producer gets its answer when sync of them hold it.

@@ -5,16 +5,17 @@ import (
 	"sync"
 	"sync/atomic"
 
-	"github.com/disqo/disqo/server/stats"
+	"github.com/disqo/disqo/server/node/stats"
 	"github.com/disqo/disqo/store"
 )
 
 // A quota counts the jobs of a queue in the whole cluster. A node knows exactly how many it holds itself, and if each node holds
 // every job, that is all. The others follow from the statistics of the cluster, which are a few seconds old.
 
+// The samples span 2.4 s, which covers the two rounds that a change needs to reach the totals. So an estimate lags by 2.8 s at most.
 const (
-	quotaEvery   = 500  // milliseconds between two estimates
-	quotaSamples = 8    // so many cover the age of the statistics
+	quotaEvery   = 400  // milliseconds between two estimates
+	quotaSamples = 7    // in a history
 	quotaBatch   = 5000 // queues that one upkeep estimates
 )
 
@@ -32,9 +33,11 @@ type quotas struct {
 
 // heldHistory says how many jobs of a queue this node has held lately.
 type heldHistory struct {
-	held, peak [quotaSamples]int64
-	unheld     int64
-	steadyAt   int64 // when the last change is older than the statistics; 0: the queue is not sampled
+	held     [quotaSamples]int64
+	peak     [quotaSamples - 1]int64 // the most between two samples
+	unheld   int64
+	imported int64 // how many jobs other nodes had given to this one at the last sample
+	steadyAt int64 // when the last change is older than the statistics; 0: the queue is not sampled
 }
 
 // estimate notes a sample, and updates how many jobs only other nodes hold. The total is from some moment of the history, so it
@@ -46,10 +49,20 @@ func (h *heldHistory) estimate(total, held, peak int64) {
 	h.unheld = max(0, min(max(h.unheld, total-slices.Max(h.peak[:])), total-slices.Min(h.held[:])))
 }
 
+// noteImports treats jobs that have moved here as if they had been here all the time. They do not change the total, so they would
+// otherwise count as both held and unheld until the history has passed.
+func (h *heldHistory) noteImports(imported, held int64) {
+	moved := min(imported-h.imported, held-h.held[0])
+	h.imported = imported
+	for i, was := range h.held {
+		h.held[i] = max(was, min(was+moved, held))
+	}
+}
+
 // rest ends the sampling. Until the next change, each sample would be like the last one.
 func (h *heldHistory) rest() {
-	for i := range h.held {
-		h.held[i], h.peak[i] = h.held[0], h.held[0]
+	for i := range h.peak {
+		h.held[i+1], h.peak[i] = h.held[0], h.held[0]
 	}
 	h.steadyAt = 0
 }
@@ -95,13 +108,23 @@ func (qs *Queues) EstimateQuotas() {
 		return
 	}
 	if len(q.due) == 0 && now >= q.nextAt {
-		q.beginRound(now, qs.stats.TakeQuotaChanges())
+		q.beginRound(now, qs.changedQuotas())
 	}
 	n := min(len(q.due), quotaBatch)
 	for _, name := range q.due[:n] {
 		qs.sampleQuota(now, name)
 	}
 	q.due = q.due[n:]
+}
+
+// changedQuotas returns the queues whose estimates may be outdated, some of them twice. It asks the shards too, because the statistics
+// notice a change at this node up to a second later.
+func (qs *Queues) changedQuotas() []string {
+	names := qs.stats.TakeQuotaChanges()
+	for _, sh := range qs.shards.All() {
+		sh.Read(func(s *store.Shard) { names = s.AppendChangedQuotas(names) })
+	}
+	return names
 }
 
 func (q *quotas) beginRound(now int64, changed []string) {
@@ -127,16 +150,20 @@ func (qs *Queues) sampleQuota(now int64, name string) {
 	q, queue := &qs.quotas, []byte(name)
 	h, total := q.history[name], qs.stats.Total(name)
 	if qs.rules.Book().For(queue).HasQuota() {
-		var held, peak int64
-		qs.shards.ApplyUnlogged(qs.shards.ByQueue(queue), func(s *store.Shard, _ int64, _ *store.Effects) { held, peak = s.TakePeak(queue) })
+		var held, peak, imported int64
+		qs.shards.ApplyUnlogged(qs.shards.ByQueue(queue), func(s *store.Shard, _ int64, _ *store.Effects) { held, peak, imported = s.TakePeak(queue) })
 		if held != h.held[0] || peak != held {
 			h.steadyAt = now + quotaSamples*quotaEvery
 		} else if now >= h.steadyAt {
 			h.rest()
 		}
+		h.noteImports(imported, held)
 		h.estimate(total.Jobs(), held, peak)
-	} else if h.unheld = 0; total.Copies == 0 { // otherwise, other nodes know a quota that may still arrive
-		h.rest()
+	} else {
+		h.unheld = 0
+		if total.Copies == 0 { // otherwise, other nodes know a quota that may still arrive
+			h.rest()
+		}
 	}
 	switch {
 	case h.steadyAt != 0:

@@ -6,8 +6,8 @@ import (
 	"github.com/disqo/disqo/store/wire"
 )
 
-// Resume is Lease for a job that is leased already; see store.Shard.ResumeLease.
-func (qs *Queues) Resume(lease *wire.Target, how store.Taking, logged *shards.AOFPos, yield func(*store.Job) bool) (got int, err error) {
+// Resume passes a running lease on to another connection, with a new token. That is no new delivery, so no limit applies.
+func (qs *Queues) Resume(lease *wire.Target, how store.FetchOptions, logged *shards.AOFPos, yield func(*store.Job) bool) (got int, err error) {
 	err = qs.shards.Apply(qs.shards.ByHash(lease.ID.Hash()), shards.ForJobs(2), logged, func(s *store.Shard, now int64, fx *store.Effects) {
 		if j := s.ResumeLease(now, &lease.ID, lease.Token, how, fx); j != nil {
 			got = 1

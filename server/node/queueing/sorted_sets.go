@@ -7,18 +7,22 @@ import (
 	"github.com/disqo/disqo/store/jobid"
 )
 
-// AddMemberGrowth is AddGrowth for members, each of which may replace an earlier job.
+// AddMemberGrowth adds to g the memory and AOF space that members need. Each of them may replace an earlier job.
 func (qs *Queues) AddMemberGrowth(g *Growth, queue []byte, members [][]byte) {
 	qs.AddGrowth(g, queue, members)
-	g.memory += int64(len(members)) * store.MemberCost
+	g.Memory += int64(len(members)) * store.MemberCost
 	g.AOFBytes += len(members) * (store.MemberSize + aof.RecordOverhead + qs.removalSize(queue))
 }
 
-// AddMembers is Push for a sorted set. p.Bodies are the names of the members, and it sets their ids.
+// AddMembers adds members to a sorted set, or changes their scores. p.Bodies are the names of the members, and it sets their ids.
 func (qs *Queues) AddMembers(p *Push, members []store.Member, how store.Scoring, logged *shards.AOFPos) (r store.Scored, err error) {
 	var g Growth
-	if qs.AddMemberGrowth(&g, p.Queue, p.Bodies); !qs.shards.Held() && !qs.HasMemory(g) {
-		return r, shards.ErrMemory
+	qs.AddMemberGrowth(&g, p.Queue, p.Bodies)
+	if !qs.shards.InTxLock() && !qs.gate.Relaxed(g.Memory) {
+		g.Memory = qs.growthOfSet(p, how)
+	}
+	if err := qs.admit(&p.Spec, g.Memory); err != nil {
+		return r, err
 	}
 	if err := qs.planPush(&p.Spec); err != nil {
 		return r, err
@@ -34,13 +38,28 @@ func (qs *Queues) AddMembers(p *Push, members []store.Member, how store.Scoring,
 	}
 	earlier := qs.earlierAttempt(p.Mark, &members[0].NewID)
 	var refused error
-	err = qs.shards.Apply(qs.shards.ByHash(hash), shards.Reservation{Bytes: g.AOFBytes, Class: aof.Ordinary}, logged, func(s *store.Shard, now int64, fx *store.Effects) {
+	err = qs.shards.Apply(qs.shards.ByHash(hash), forNew(&p.Spec, g.AOFBytes), logged, func(s *store.Shard, now int64, fx *store.Effects) {
 		r, refused = s.AddMembers(now, &p.Spec, members, how, earlier, fx)
 	})
-	return r, shards.FirstError(err, refused)
+	return r, shards.FirstError(qs.gate.CountDisk(err), refused)
 }
 
-// PrepareMembers returns why a queue cannot get members, apart from what PreparePush says. It needs a Hold.
+// growthOfSet returns the memory of those members that a sorted set does not have yet.
+func (qs *Queues) growthOfSet(p *Push, how store.Scoring) (growth int64) {
+	if how.OnlyKnown {
+		return 0
+	}
+	_ = qs.shards.ReadSet(p.Queue, func(set *store.SortedSet) { // the store refuses a wrong type again
+		for _, member := range p.Bodies {
+			if _, known := set.Score(member); !known {
+				growth += store.ElementCost(len(member)) + store.MemberCost
+			}
+		}
+	})
+	return growth
+}
+
+// PrepareMembers returns why a queue cannot get members, apart from what PreparePush says. It needs a TxLock.
 func (qs *Queues) PrepareMembers(name []byte) (refused error) {
 	qs.shards.ApplyUnlogged(qs.shards.ByQueue(name), func(s *store.Shard, now int64, _ *store.Effects) { refused = s.PrepareMembers(now, name) })
 	return refused
@@ -56,13 +75,13 @@ func (qs *Queues) RemoveMembers(name []byte, members [][]byte, logged *shards.AO
 	return removed, shards.FirstError(err, refused)
 }
 
-// RemoveRanks deletes n members of a sorted set, from a rank on. They must exist. It needs a Hold.
+// RemoveRanks deletes n members of a sorted set, from a rank on. They must exist. It needs a TxLock.
 func (qs *Queues) RemoveRanks(name []byte, from, n int) error {
 	return qs.remove(name, n, func(int) (store.Side, int) { return store.Lowest, from })
 }
 
 // Members calls yield with n members of a sorted set, from a rank on, until yield returns false. They must exist. yield runs under the
-// shard's lock. It needs a Hold.
+// shard's lock. It needs a TxLock.
 func (qs *Queues) Members(name []byte, side store.Side, from, n int, yield func(member []byte, score float64) bool) {
 	for more, end := true, from+n; more && from < end; {
 		batchEnd := min(end, from+listBatch)

@@ -18,7 +18,7 @@ type queueTicket struct {
 // job, it delivers the job to w, wakes w, and skips the other queues.
 //
 // The caller must call Unblock when the wait is over, also after a delivery.
-func (qs *Queues) Block(queues [][]byte, how store.Taking, w shards.Waiter) (*Ticket, error) {
+func (qs *Queues) Block(queues [][]byte, how store.FetchOptions, w shards.Waiter) (*Ticket, error) {
 	tk := &Ticket{tickets: make([]queueTicket, 0, len(queues))}
 	seen := make(map[string]struct{}, len(queues))
 	for _, q := range queues {
@@ -33,7 +33,8 @@ func (qs *Queues) Block(queues [][]byte, how store.Taking, w shards.Waiter) (*Ti
 			t, refused = s.Block(now, q, how, w, fx)
 		})
 		if err = shards.FirstError(err, refused); err != nil {
-			if qs.Unblock(tk); w.Claim() {
+			qs.Unblock(tk)
+			if w.Claim() {
 				return nil, err
 			}
 			break // w got a job before the error

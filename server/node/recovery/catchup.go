@@ -6,7 +6,7 @@ import (
 	"github.com/disqo/disqo/store/nodeset"
 )
 
-// A peer with a new link is told all settings and schedules (store/protocol_catchup.go). This file says how fast, so that
+// A peer with a new link is told all settings and schedules (store/internal/protocol/catchup.go). This file says how fast, so that
 // the outbox of the link does not overflow: that would end the link, and the next one would begin with the same.
 
 const (
@@ -45,7 +45,8 @@ func (rc *Recovery) CatchUp() {
 		if more || sent {
 			steps++
 		}
-		if idle++; more {
+		idle++
+		if more {
 			idle = 0
 		}
 		c.shard, c.pending = (c.shard+1)%len(rc.shards.All()), idle < len(rc.shards.All())
@@ -91,7 +92,7 @@ func (rc *Recovery) Owed(id string, backFor int64) (sum int) {
 	if peer == nil {
 		return 1
 	}
-	if !rc.peers.View().Linked.Has(peer.Number) {
+	if !rc.peers.View().Available().Has(peer.Number) {
 		sum++
 	}
 	for _, sh := range rc.shards.All() {

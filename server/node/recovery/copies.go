@@ -86,6 +86,6 @@ func (rc *Recovery) resendCopies() {
 	if replaced.Empty() {
 		return
 	}
-	rc.catchUp.keys.served = rc.catchUp.keys.served.Minus(replaced)
+	rc.catchUp.keys.noteNewLinks(replaced)
 	rc.shards.Walk(func(s *store.Shard, now, pos int64) int64 { return s.ResendCopies(now, pos, resumeBatch, replaced) })
 }

@@ -3,6 +3,7 @@ package recovery
 import (
 	"log/slog"
 	"sync"
+	"sync/atomic"
 
 	"github.com/disqo/disqo/aof"
 	"github.com/disqo/disqo/cluster/admission"
@@ -13,13 +14,17 @@ import (
 )
 
 // Nodes pass on the keys that FOR keeps after their jobs, so that restarts without an AOF do not free them, and the jobs
-// that KEEP keeps. Package store decides who keeps them (protocol_kept_keys.go, protocol_finished.go); this file says when they
-// are sent, and how fast.
+// that KEEP keeps. Package store decides who keeps them (kept_keys.go and finished.go in its package protocol). This
+// file says when they are sent, and how fast.
 
 const (
 	keyBatch      = 256 // keys that are visited before the shard's lock is released for a moment
 	keysPerUpkeep = 64  // batches
 	keysAskAgain  = 500 // milliseconds until a node that has started empty asks a peer again
+
+	// keysInDoubt is how long after a round its messages may turn out to be lost, in milliseconds. They have no receipts, but a link
+	// that is dead does not stay open for so long.
+	keysInDoubt = 600_000
 )
 
 // keyRefill is the exchange of keys with nodes that have started empty.
@@ -28,12 +33,38 @@ type keyRefill struct {
 	wanted   nodeset.Set // peers that have asked this node for keys
 	received nodeset.Set // peers that have sent all their keys to this node
 
+	busy      atomic.Bool // at the last upkeep, this node had keys to send or to receive
+	requested atomic.Bool // a finished job has too few holders, so a round is needed
+
 	// The upkeep owns the rest.
 	askedAt int64
 	round   store.KeyRound // none is under way if Nodes is empty
 	members nodeset.Set    // the peers that were not lost when the last round began, or have come since
 	shard   int
 	served  nodeset.Set // peers that have got or are getting all keys over their present links
+	owed    nodeset.Set // peers that may have missed a part of a round; they get all keys
+	inDoubt nodeset.Set // peers whose links have yet to outlast a round by keysInDoubt
+	endedAt int64       // of the last round that has sent something
+}
+
+// noteNewLinks is called when messages to some peers may have been lost.
+func (r *keyRefill) noteNewLinks(peers nodeset.Set) {
+	r.served, r.owed = r.served.Minus(peers), r.owed.Or(peers.And(r.round.Nodes.Or(r.inDoubt)))
+}
+
+// endRound is called when all messages of a round have been passed to the links.
+func (r *keyRefill) endRound(now int64) {
+	if r.round.Sent > 0 {
+		r.inDoubt, r.endedAt = r.inDoubt.Or(r.round.Nodes), now
+	}
+	r.round, r.shard = store.KeyRound{}, 0
+}
+
+// noteLinked is called with the peers whose links work.
+func (r *keyRefill) noteLinked(now int64, peers nodeset.Set) {
+	if now-r.endedAt >= keysInDoubt {
+		r.inDoubt = r.inDoubt.Minus(peers)
+	}
 }
 
 // ReceiveNeedKeys handles the request of a peer that has started empty.
@@ -63,25 +94,33 @@ func (rc *Recovery) refillKeys() {
 	if v.Ending {
 		return
 	}
+	r.noteLinked(now, v.Available())
 	r.mu.Lock()
-	wanted, missing := r.wanted.And(v.Linked).Minus(r.served), v.Linked.Minus(r.received)
+	wanted, missing := r.wanted.Minus(r.served).Or(r.owed).And(v.Available()), v.Available().Minus(r.received)
 	r.wanted = nodeset.Set{} // a peer asks until it has all
 	r.mu.Unlock()
-	if !missing.Empty() && rc.emptyAt.Load() != 0 && !v.Leaving && now-r.askedAt >= keysAskAgain {
+	receiving := !missing.Empty() && rc.emptyAt.Load() != 0 && !v.Leaving
+	if receiving && now-r.askedAt >= keysAskAgain {
 		r.askedAt = now
 		rc.shards.ApplyUnlogged(rc.shards.All()[0], func(s *store.Shard, _ int64, fx *store.Effects) { s.AskForKeys(missing, fx) })
 	}
 	members := v.Known.Minus(v.Lost)
 	r.members = r.members.Or(members)
 	someLost := !r.members.In(members)
-	needed := someLost || !wanted.Empty()
+	needed := someLost || !wanted.Empty() || r.requested.Load()
+	r.busy.Store(receiving || needed || !r.round.Nodes.Empty())
 	if needed && r.round.Nodes.Empty() {
 		r.members, r.served = members, r.served.Or(wanted)
-		r.round = store.KeyRound{Nodes: rc.KeyKeepers(v.Linked).With(nodeset.Self), Empty: wanted}
+		r.round = store.KeyRound{Nodes: rc.KeyKeepers(v.Available()).With(nodeset.Self), Empty: wanted, AfterLoss: someLost}
+		r.requested.Store(false)
+		r.owed = r.owed.And(members).Minus(wanted)
+		if someLost {
+			r.owed = r.owed.Or(members.Minus(v.Available()))
+		}
 	}
 	if !r.round.Nodes.Empty() && rc.sendRefill() {
 		rc.shards.ApplyUnlogged(rc.shards.All()[0], func(s *store.Shard, _ int64, fx *store.Effects) { s.ConfirmKeys(r.round.Empty.And(r.served), fx) })
-		r.round, r.shard = store.KeyRound{}, 0
+		r.endRound(now)
 	}
 }
 
@@ -89,11 +128,15 @@ func (rc *Recovery) refillKeys() {
 // all are sent.
 func (rc *Recovery) sendRefill() bool {
 	r := &rc.catchUp.keys
+	receivers := r.round.Empty
+	if r.round.AfterLoss {
+		receivers = r.round.Nodes
+	}
 	for batches := 0; r.shard < len(rc.shards.All()); {
 		if rc.mustPause(batches) || batches == keysPerUpkeep {
 			return false
 		}
-		if !rc.peers.HaveRoom(r.round.Empty) {
+		if !rc.peers.HaveRoom(receivers) {
 			return false
 		}
 		if rc.SendKeys(r.shard, &r.round) {

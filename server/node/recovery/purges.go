@@ -16,19 +16,25 @@ const (
 // RunPeerPurges continues the purges that peers asked for. The shards take turns. more says that the next call may
 // have work left.
 func (rc *Recovery) RunPeerPurges() (more bool) {
+	rc.reportPurged()
 	more = true
 	for left := peerPurgeJobs; more && left > 0; {
 		more = false
 		for _, sh := range rc.shards.All() {
 			nameLen, waits := 0, false
-			if sh.Read(func(s *store.Shard) { nameLen, waits = s.NextPurge(rc.clock.Now()) }); !waits {
+			sh.Read(func(s *store.Shard) { nameLen, waits = s.NextPurge(rc.clock.Now()) })
+			if !waits {
 				continue
 			}
 			need := shards.ForJobs(purgeBatch + 1)
 			need.Bytes += nameLen
 			err := rc.shards.Apply(sh, need, &shards.AOFPos{},
 				func(s *store.Shard, now int64, fx *store.Effects) {
-					left -= peerPurgeStep + s.ContinuePurges(now, purgeBatch, fx)
+					if p := s.CurrentPurge(); p != nil {
+						before := p.Deleted
+						left -= peerPurgeStep + s.ContinuePurges(now, purgeBatch, fx)
+						rc.loaded.notePurge(now, p, p.Deleted-before)
+					}
 				})
 			if err != nil {
 				return false // the AOF has no space: try again at the next upkeep
@@ -43,5 +49,5 @@ func (rc *Recovery) RunPeerPurges() (more bool) {
 //
 // Invariant: it deletes nothing itself, so it works on a full disk and does not delay the peer's next messages.
 func (rc *Recovery) ReceivePurge(sh *shards.Shard, from uint16, m *wire.Purge) {
-	rc.shards.ApplyUnlogged(sh, func(s *store.Shard, now int64, _ *store.Effects) { s.PurgeLater(now, from, m, rc.emptyAt.Load()) })
+	rc.shards.ApplyUnlogged(sh, func(s *store.Shard, now int64, fx *store.Effects) { s.PurgeLater(now, from, m, rc.emptyAt.Load(), fx) })
 }

@@ -6,7 +6,7 @@ import (
 	"github.com/disqo/disqo/server/node/clock"
 	"github.com/disqo/disqo/server/node/peers"
 	"github.com/disqo/disqo/server/node/shards"
-	"github.com/disqo/disqo/server/stats"
+	"github.com/disqo/disqo/server/node/stats"
 )
 
 // Recovery has the progress of each kind of repair.
@@ -22,6 +22,11 @@ type Recovery struct {
 	repairLeft int64        // bytes that the last repairCopies did not use, or less than 0 if it used too many
 	catchUp    catchUp
 	takeover   takeover
+	loaded     loadedJobs
+
+	beginningCheck atomic.Bool                 // checkCopies is running
+	checks         atomic.Uint64               // how often it has run
+	counted        atomic.Pointer[cachedCount] // never nil
 }
 
 // New returns the Recovery of a node.
@@ -29,12 +34,14 @@ func New(c clock.Clock, p *peers.Peers, ss *shards.Shards, totals *stats.Cluster
 	rc := &Recovery{clock: c, peers: p, shards: ss, stats: totals}
 	rc.SetRepair(lostAfter, repairRate)
 	rc.emptyAt.Store(c.Now())
+	rc.counted.Store(&cachedCount{})
 	return rc
 }
 
 // NoteLoaded says that the node has loaded jobs from its AOF.
 func (rc *Recovery) NoteLoaded() {
 	rc.emptyAt.Store(0)
+	rc.countLoaded()
 	rc.reviewAt.Store(rc.clock.Now() + reviewWait)
 }
 

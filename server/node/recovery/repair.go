@@ -28,6 +28,9 @@ func (rc *Recovery) SetRepair(after time.Duration, bytesPerSecond int64) {
 
 // checkCopies lets each shard check the copies of its jobs, because peers were lost or have come.
 func (rc *Recovery) checkCopies() {
+	rc.beginningCheck.Store(true)
+	defer rc.beginningCheck.Store(false)
+	rc.checks.Add(1)
 	back, returned := rc.peers.TakeBack()
 	rc.shards.OnEach(func(s *store.Shard, now int64, _ *store.Effects) { s.CheckCopies(now, back, returned) })
 }
@@ -58,15 +61,4 @@ func (rc *Recovery) repairCopies() {
 			return // the AOF has no space: try again at the next upkeep
 		}
 	}
-}
-
-// Copies returns how many jobs have too few copies that this node must copy, and how many have got theirs back.
-func (rc *Recovery) Copies() (sum store.Copies) {
-	for _, sh := range rc.shards.All() {
-		sh.Read(func(s *store.Shard) {
-			c := s.Copies()
-			sum.TooFew, sum.Repaired = sum.TooFew+c.TooFew, sum.Repaired+c.Repaired
-		})
-	}
-	return sum
 }

@@ -73,3 +73,36 @@ func TestRepairOverABadLink(t *testing.T) {
 		require.Equal(t, 1, m.Shards.Jobs(), name)
 	}
 }
+
+// One of three nodes is frozen or killed while jobs are added. It has all copies five seconds after it is back, wherever the jobs
+// are in their back-off by then.
+func TestReturningNodeGetsItsCopiesSoon(t *testing.T) {
+	t.Parallel()
+	const step = 50 * time.Millisecond
+	for _, killed := range []bool{false, true} {
+		for away := 200 * time.Millisecond; away < 12*time.Second; away += away / 4 {
+			c := nodetest.NewCluster(t, 3)
+			c.Run(5 * time.Second)
+			addFor := func(d time.Duration) {
+				for ; d > 0; d -= step {
+					c.Nodes[0].Add("q", 0)
+					c.Nodes[1].Add("q", 0)
+					c.Run(step)
+				}
+			}
+			addFor(4 * step)
+			m := c.Nodes[2]
+			m.Stopped, m.Refuses = true, killed
+			addFor(away)
+			m.Stopped, m.Refuses = false, false
+			m.Resets++
+			if killed {
+				m.Start(m.Self.ID(), 9)
+				m.SetPeers([]peers.Peer{{ID: c.Nodes[0].Self.ID()}, {ID: c.Nodes[1].Self.ID()}})
+			}
+			addFor(time.Second)
+			c.Run(4 * time.Second)
+			require.Equal(t, c.Nodes[0].Shards.Jobs(), m.Shards.Jobs(), "away for %s, killed: %t", away, killed)
+		}
+	}
+}

@@ -18,7 +18,7 @@ import (
 const (
 	ownerlessBatch = 4096 // positions that are visited before the shard's lock is released for a moment
 	takeoverBatch  = 256  // jobs that one change asks about or queues
-	takeoverMost   = 5000 // jobs that one upkeep asks about
+	takeoverMax    = 5000 // jobs that one upkeep asks about
 
 	auditLeast = 10        // questions of one upkeep, if there are so many resting copies
 	auditRound = time.Hour // there are more questions if it would take longer to ask about all
@@ -98,13 +98,14 @@ func (rc *Recovery) queueOwnerless(sh *shards.Shard) {
 // takes one step.
 func (rc *Recovery) askOwnerless(some []*shards.Shard) {
 	t := &rc.takeover
-	for left, idle := takeoverMost, 0; left > 0 && idle < len(some); t.shard++ {
-		if backlog, _ := rc.peers.Outboxes(); left < takeoverMost && backlog > peers.BulkBacklog {
+	for left, idle := takeoverMax, 0; left > 0 && idle < len(some); t.shard++ {
+		if backlog, _ := rc.peers.Outboxes(); left < takeoverMax && backlog > peers.BulkBacklog {
 			return
 		}
 		rc.shards.ApplyUnlogged(some[t.shard%len(some)], func(s *store.Shard, now int64, fx *store.Effects) {
 			asked, more := s.AskOwnerless(now, takeoverBatch, fx)
-			if left, idle = left-asked, idle+1; more {
+			left, idle = left-asked, idle+1
+			if more {
 				idle = 0
 			}
 			if more && asked == 0 { // it has only passed over jobs, which takes time too

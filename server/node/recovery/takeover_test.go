@@ -46,7 +46,7 @@ func requireTotal(c *nodetest.Cluster, d time.Duration, jobs int) {
 
 func TestBacklogOfKilledNodeIsTakenOver(t *testing.T) {
 	t.Parallel()
-	const jobs = 3 * recovery.TakeoverMost
+	const jobs = 3 * recovery.TakeoverMax
 	c := backlogCluster(t, jobs, 300)
 	c.Other = 0
 	c.Nodes[0].Stopped, c.Nodes[0].Refuses = true, true
@@ -99,7 +99,7 @@ func TestFrozenNodeDeliversNothingThatWasTakenOver(t *testing.T) {
 	m.Stopped, m.Refuses = true, true
 	c.Run(6 * time.Second)
 	m.Stopped, m.Refuses = false, false
-	got, err := m.Queues.Fetch([][]byte{[]byte("q")}, store.Taking{}, 1, &shards.AOFPos{}, func(*store.Job) bool { return true })
+	got, err := m.Queues.Fetch([][]byte{[]byte("q")}, store.FetchOptions{}, 1, &shards.AOFPos{}, func(*store.Job) bool { return true })
 	require.NoError(t, err)
 	require.Zero(t, got)
 	for range 60 {

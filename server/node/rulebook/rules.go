@@ -10,9 +10,9 @@ import (
 	"sync/atomic"
 
 	"github.com/disqo/disqo/aof"
+	"github.com/disqo/disqo/server/config/rules"
 	"github.com/disqo/disqo/server/node/peers"
 	"github.com/disqo/disqo/server/node/shards"
-	"github.com/disqo/disqo/server/rules"
 	"github.com/disqo/disqo/store"
 	"github.com/disqo/disqo/store/wire"
 )
@@ -42,6 +42,7 @@ type state struct {
 	book     atomic.Pointer[rules.Book]
 	revision uint64                                   // the latest one in the book; under mu
 	declared atomic.Pointer[map[string]rules.Setting] // by pattern; nil until Declare
+	expected []rules.Setting                          // see Expect; under mu
 }
 
 // New returns the Rules of a node.
@@ -49,7 +50,7 @@ func New(n Node, p *peers.Peers, ss *shards.Shards, onBadRules func(name string,
 	return Rules{&state{node: n, peers: p, onBadRules: onBadRules}, ss}
 }
 
-// Through returns the Rules for the shards of a Hold or a Replacement.
+// Through returns the Rules for the shards of a TxLock or a Replacement.
 func (r *Rules) Through(ss *shards.Shards) Rules { return Rules{r.state, ss} }
 
 // ErrNoMemoryForGroups is an error of Set. Its text is for clients.
@@ -162,6 +163,36 @@ func (r *Rules) Load() {
 	if names := r.Entries(); len(names) > 0 {
 		r.Apply(names, 0)
 	}
+}
+
+// Expect names the settings that Declare will get when the AOF is loaded.
+func (r *Rules) Expect(list []rules.Setting) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.expected = list
+}
+
+// Preview gives the shards the book that Load and Declare will make, and writes no entry. So the present configuration decides about
+// the jobs that have expired in an old AOF.
+func (r *Rules) Preview() {
+	r.Load()
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if len(r.expected) == 0 {
+		return
+	}
+	book, self := r.Book(), r.peers.Self.ID()
+	var changes []*rules.Setting
+	for _, pattern := range book.Patterns() {
+		if _, old := book.Find(pattern); old != nil && old.Node == self {
+			changes = append(changes, &rules.Setting{Pattern: pattern, Node: self})
+		}
+	}
+	for _, s := range r.expected {
+		s.Node, s.Classes = self, book.MeansClasses(s.Pattern)
+		changes = append(changes, &s)
+	}
+	r.distribute(book.With(changes...), store.Scope{})
 }
 
 // Apply brings the book up to date with some entries, and returns what they say.

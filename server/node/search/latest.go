@@ -47,7 +47,7 @@ func FirstRanked(jobs []Ranked, end uint64, limit int) (first []Ranked, next uin
 	return jobs, end
 }
 
-// LatestJobs returns about limit jobs from one rank to just before next that a search selects, by the State of their Sighting. It looks at
+// LatestJobs returns about limit jobs from one rank to just before next that a search selects, by the State of their ReplicaStatus. It looks at
 // all jobs, but not into their bodies.
 func (sr *Searcher) LatestJobs(q *Query, from uint64, limit int) (jobs []Ranked, next uint64) {
 	next = EndRank

@@ -27,6 +27,12 @@ const (
 // PositionOf returns the position of a job.
 func PositionOf(id *jobid.ID) uint64 { return sectionStart(id.Hash()) | uint64(id.Sum()) }
 
+// PositionOfNumber returns the position of the job with a number.
+func PositionOfNumber(n jobid.Number) uint64 {
+	hash, _ := n.Hashes()
+	return sectionStart(hash) | uint64(n.Sum())
+}
+
 func sectionStart(hash uint16) uint64 { return uint64(hash>>sectionShift) << sumBits }
 
 func sectionEnd(position uint64) uint64 { return (position>>sumBits + 1) << sumBits }
@@ -62,7 +68,7 @@ type finder struct {
 	batch    []candidate
 }
 
-// FindJobs returns the jobs from one position to just before next that a search selects, by the State of their Sighting, in the order
+// FindJobs returns the jobs from one position to just before next that a search selects, by the State of their ReplicaStatus, in the order
 // of their positions. It stops after about limit jobs, or after searchTime.
 func (sr *Searcher) FindJobs(q *Query, from uint64, limit int) (ids []jobid.ID, next uint64) {
 	end := uint64(EndPosition)
@@ -72,7 +78,8 @@ func (sr *Searcher) FindJobs(q *Query, from uint64, limit int) (ids []jobid.ID, 
 	}
 	f := finder{Query: q, searcher: sr, limit: limit}
 	for q.began = time.Now(); from < end; from = next {
-		if next = f.searchSection(from); next < sectionEnd(from) {
+		next = f.searchSection(from)
+		if next < sectionEnd(from) {
 			return f.ids, next
 		}
 	}
@@ -95,10 +102,14 @@ func (f *finder) searchSection(from uint64) uint64 {
 		if visits == 0 {
 			visits, next = min(jobs, indexBatch), after(indexBatch)
 			f.followIndex(from, next)
-		} else if next = after(visits); !f.sweep(from, next) {
-			break
+		} else {
+			next = after(visits)
+			if !f.sweep(from, next) {
+				break
+			}
 		}
-		if from, sampled, f.work = f.takeBatch(next), sampled+visits, f.work+visits; from < next {
+		from, sampled, f.work = f.takeBatch(next), sampled+visits, f.work+visits
+		if from < next {
 			break
 		}
 	}
@@ -157,7 +168,8 @@ func (f *finder) followIndex(from, to uint64) {
 	}
 }
 
-// sweep is followIndex by a sweep. It gives up if that takes longer than sweepTime, because the node that asks would, too.
+// sweep fills the batch with the candidates in a range of positions by visiting all slots. It gives up if that takes longer than
+// sweepTime, because the node that asks would, too.
 func (f *finder) sweep(from, to uint64) (done bool) {
 	sums := store.Sums{Low: uint32(from), High: uint32(to - 1)}
 	for i, last := f.searcher.shardsAt(from); i < last; i++ {
@@ -169,7 +181,8 @@ func (f *finder) sweep(from, to uint64) (done bool) {
 				pos = s.SweepBetween(&f.Filter, sums, pos, sweepSlots, func(j *store.Job) bool { return f.note(j, from) != unread })
 			})
 			if k := len(f.batch) - 1; k >= 0 && f.batch[k].finding == unread { // stopping at it later would waste the sweep
-				if f.batch[k].finding = wanted; !f.searcher.bodyMatches(f.Query, &f.batch[k].id) {
+				f.batch[k].finding = wanted
+				if !f.searcher.bodyMatches(f.Query, &f.batch[k].id) {
 					f.batch = f.batch[:k]
 				}
 			}

@@ -19,7 +19,8 @@ type QueueShare struct {
 // sharesBytes is the size of the names at which FindQueueShares stops.
 const sharesBytes = 1 << 20
 
-// FindQueueShares is FindJobs for the queues that are live or have jobs. visible runs under a shard's lock.
+// FindQueueShares returns about limit queues that are live or have jobs, from one position to just before next. visible runs under
+// a shard's lock.
 func (sr *Searcher) FindQueueShares(from uint64, limit int, visible func(name string) bool) (shares []QueueShare, next uint64) {
 	for size := 0; from < EndPosition; from = sectionEnd(from) {
 		section := sr.queueSharesFrom(from, max(1, limit-len(shares)), visible)
@@ -46,7 +47,8 @@ func (sr *Searcher) queueSharesFrom(from uint64, limit int, visible func(name st
 	return shares
 }
 
-// sharesOfShard is queueSharesFrom for one shard.
+// sharesOfShard returns a shard's queues from a position on, in order. It stops at the end of the section, or at the first new
+// position after limit queues.
 func (sr *Searcher) sharesOfShard(sh *shards.Shard, from uint64, limit int, visible func(name string) bool) (shares []QueueShare) {
 	end, now := sectionEnd(from), sr.clock.Now()
 	sh.EachPosition(from, func(s *store.Shard, name string, at uint64) bool {

@@ -20,7 +20,8 @@ func TestPageOfQueuesVisitsFewOthers(t *testing.T) {
 		var want, got []string
 		for i := range 3000 {
 			name := fmt.Sprintf("q%04d", i)
-			if nodetest.Add(t, n, nodetest.Spec(name, "x")); i%10 != 0 {
+			nodetest.Add(t, n, nodetest.Spec(name, "x"))
+			if i%10 != 0 {
 				want = append(want, name)
 			}
 		}

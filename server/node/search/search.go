@@ -3,9 +3,10 @@ package search
 import (
 	"runtime"
 	"slices"
+	"sync"
 	"time"
 
-	"github.com/disqo/disqo/server/glob"
+	"github.com/disqo/disqo/server/internal/glob"
 	"github.com/disqo/disqo/server/node/clock"
 	"github.com/disqo/disqo/server/node/shards"
 	"github.com/disqo/disqo/store"
@@ -16,6 +17,9 @@ import (
 type Searcher struct {
 	clock  clock.Clock
 	shards *shards.Shards
+
+	tracker  tracker
+	watching sync.Once // gives the tracker to the shards
 }
 
 // New returns the Searcher of a node.
@@ -70,6 +74,8 @@ func (q *Query) judge(j *store.Job) finding {
 		return wanted
 	case j.State == store.Acked: // it has no body
 		return unwanted
+	case q.Text != nil && q.Text.names(&j.ID):
+		return wanted
 	case len(j.Body)*q.cost() > q.stepsLeft, q.stepsLeft < 0:
 		return unread
 	case q.matches(j):
@@ -118,7 +124,7 @@ func (q *Query) detailsHaveText(j *store.Job) bool {
 	return slices.ContainsFunc(texts[:], q.hasText)
 }
 
-// hasText is bodyMatches for a Text. It reads the body without the shard's lock.
+// hasText reports whether a job contains the Text of a search. It reads the body without the shard's lock.
 func (sr *Searcher) hasText(q *Query, id *jobid.ID) (found bool) {
 	var window []byte
 	for at, more := 0, true; more && !found; at += textWindow - textOverlap {
@@ -135,7 +141,7 @@ func (sr *Searcher) hasText(q *Query, id *jobid.ID) (found bool) {
 	return found
 }
 
-// read is Shard.Read for a search. Those who wait for the lock, or for a processor, go first.
+// read runs one batch of a search under the shard's lock. Those who wait for the lock, or for a processor, go first.
 func (q *Query) read(sh *shards.Shard, look func(s *store.Shard)) {
 	runtime.Gosched()
 	q.stepsLeft = matchBatch
@@ -151,8 +157,9 @@ func (sr *Searcher) bodyMatches(q *Query, id *jobid.ID) bool {
 	for at, size := 0, 1; at < size && !q.Body.Settled(); {
 		exists := false
 		q.read(sr.shards.ByHash(id.Hash()), func(s *store.Shard) {
-			j, _, ok := s.Sight(id)
-			if exists = ok && j.State != store.Acked && at <= len(j.Body); exists {
+			j, _, ok := s.Replica(id)
+			exists = ok && j.State != store.Acked && at <= len(j.Body)
+			if exists {
 				piece := j.Body[at:min(len(j.Body), at+matchBatch/q.Body.Cost())]
 				q.feed(piece)
 				at, size = at+len(piece), len(j.Body)
@@ -165,8 +172,8 @@ func (sr *Searcher) bodyMatches(q *Query, id *jobid.ID) bool {
 	return q.Body.Matches()
 }
 
-// ScanJobs is [shards.Shards.ScanJobs] for the jobs that a search selects, by the states of this node's copies. The views have their keys.
-// With timed, a search of bodies ends after searchTime.
+// ScanJobs calls yield with the jobs that a search selects, by the states of this node's copies, and returns the next cursor. The
+// views have their keys. With timed, a search of bodies ends after searchTime.
 func (sr *Searcher) ScanJobs(q *Query, cursor uint64, steps int, timed bool, yield func(*store.Job) bool) uint64 {
 	if timed && q.cost() > 0 {
 		q.began = time.Now()
@@ -180,7 +187,8 @@ func (sr *Searcher) ScanJobs(q *Query, cursor uint64, steps int, timed bool, yie
 		runtime.Gosched()
 		q.stepsLeft = matchBatch
 		cursor = sr.shards.ScanJobsOfShards(cursor, batch, q.Queue, func(s *store.Shard, j *store.Job) bool {
-			if seen++; !s.Selects(&q.Filter, j) {
+			seen++
+			if !s.Selects(&q.Filter, j) {
 				return true
 			}
 			switch q.judge(j) {
@@ -194,11 +202,13 @@ func (sr *Searcher) ScanJobs(q *Query, cursor uint64, steps int, timed bool, yie
 			return more && later == nil
 		})
 		if later != nil {
-			if batch = seen; sr.bodyMatches(q, later) {
-				sr.Sight(later, func(j *store.Job, _ store.Sighting) { more = yield(j) })
+			batch = seen
+			if sr.bodyMatches(q, later) {
+				sr.Replica(later, func(j *store.Job, _ store.ReplicaStatus) { more = yield(j) })
 			}
 		}
-		if q.work += batch; steps > 0 {
+		q.work += batch
+		if steps > 0 {
 			steps -= batch
 		}
 		more = more && cursor != 0
@@ -206,11 +216,13 @@ func (sr *Searcher) ScanJobs(q *Query, cursor uint64, steps int, timed bool, yie
 	return cursor
 }
 
-// Sight is Get, and also says what this node knows about the state of the job in the cluster.
-func (sr *Searcher) Sight(id *jobid.ID, look func(*store.Job, store.Sighting)) (ok bool) {
+// Replica calls look with a job and the status of this node's replica, under the shard's lock. It returns false if the job is
+// unknown.
+func (sr *Searcher) Replica(id *jobid.ID, look func(*store.Job, store.ReplicaStatus)) (ok bool) {
 	sr.shards.ByHash(id.Hash()).Read(func(s *store.Shard) {
-		j, seen, known := s.Sight(id)
-		if ok = known; ok {
+		j, seen, known := s.Replica(id)
+		ok = known
+		if ok {
 			look(j, seen)
 		}
 	})
@@ -229,7 +241,8 @@ func (sr *Searcher) DeadJobs(queue, reason []byte, after store.Place, limit int)
 		runtime.Gosched()
 		sr.shards.ByQueue(queue).Read(func(s *store.Shard) {
 			visited = s.DeadAfter(queue, until, shards.ScanBatch, func(j *store.Job, p store.Place) {
-				if until = p; reason == nil || store.ReasonIs(j.Reason(), reason) {
+				until = p
+				if reason == nil || store.ReasonIs(j.Reason(), reason) {
 					found = append(found, p)
 				}
 			})

@@ -10,7 +10,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/disqo/disqo/server/glob"
+	"github.com/disqo/disqo/server/internal/glob"
 	"github.com/disqo/disqo/server/node"
 	"github.com/disqo/disqo/server/node/nodetest"
 	"github.com/disqo/disqo/server/node/search"
@@ -56,7 +56,8 @@ func TestFindJobs(t *testing.T) {
 				body = strings.Repeat(".", i*10) + "rare"
 			}
 			id := nodetest.Add(t, n, nodetest.Spec(queue, body))
-			if all = append(all, id); queue == "small3" {
+			all = append(all, id)
+			if queue == "small3" {
 				small = append(small, id)
 			}
 			if i%500 == 1 {
@@ -106,7 +107,7 @@ func setOf(ids []jobid.ID) map[jobid.ID]int {
 }
 
 // The node that has a job says most about it. When that node has died, the other holders know in which state it was.
-func TestSightings(t *testing.T) {
+func TestReplicaStatus(t *testing.T) {
 	t.Parallel()
 	c := nodetest.NewCluster(t, 3)
 	c.Run(time.Second)
@@ -114,8 +115,8 @@ func TestSightings(t *testing.T) {
 	jobs := map[store.State]jobid.ID{store.Active: first.Add("q", 0), store.Queued: first.Add("q", 0), store.Delayed: first.Add("q", 600)}
 	first.Fetch("q", 1)
 	c.Run(time.Second)
-	sight := func(m *nodetest.Node, id jobid.ID) (seen store.Sighting) {
-		require.True(t, m.Searcher.Sight(&id, func(_ *store.Job, s store.Sighting) { seen = s }))
+	sight := func(m *nodetest.Node, id jobid.ID) (seen store.ReplicaStatus) {
+		require.True(t, m.Searcher.Replica(&id, func(_ *store.Job, s store.ReplicaStatus) { seen = s }))
 		return seen
 	}
 	for state, id := range jobs {

@@ -8,6 +8,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/disqo/disqo/store"
+	"github.com/disqo/disqo/store/jobid"
 	"github.com/disqo/disqo/store/wire"
 )
 
@@ -28,10 +29,19 @@ const (
 type Text struct {
 	wanted                     []byte // in lower case
 	lower, unescaped, unpacked []byte
+
+	number   jobid.Number // the text as the number of a job
+	isNumber bool
 }
 
 // NewText returns the Text that finds some bytes.
-func NewText(wanted []byte) *Text { return &Text{wanted: bytes.ToLower(wanted)} }
+func NewText(wanted []byte) *Text {
+	number, isNumber := jobid.ParseNumber(bytes.TrimSpace(wanted))
+	return &Text{wanted: bytes.ToLower(wanted), number: number, isNumber: isNumber}
+}
+
+// names reports whether the text is the number of a job.
+func (t *Text) names(id *jobid.ID) bool { return t.isNumber && id.Number() == t.number }
 
 // details returns the texts of a job besides its body.
 func details(j *store.Job) [4][]byte {

@@ -25,21 +25,21 @@ type Change func(s *store.Shard, now int64, fx *store.Effects)
 // Apply adds to logged what must be safe before a client may get the answer. If there is an error, the AOF had no space
 // and the change did not run.
 //
-// A change waits while a Hold has its shard. The changes of the Hold itself leave steps 3, 5 and 6 to its end.
+// A change waits while a TxLock has its shard. The changes of the TxLock itself leave steps 3, 5 and 6 to its end.
 func (ss *Shards) Apply(sh *Shard, need Reservation, logged *AOFPos, do Change) error {
 	return ss.applyToTwo(sh, nil, need, logged, do)
 }
 
-// applyToTwo is Apply for a change that may also change a second shard. The AOF gets the records of both as one batch, so a crash
-// leaves all of the change or nothing of it. second is nil if there is none.
+// applyToTwo runs a change of one or two shards. The AOF gets the records of both as one batch, so a crash leaves all of the
+// change or nothing of it. second is nil if there is none.
 func (ss *Shards) applyToTwo(sh, second *Shard, need Reservation, logged *AOFPos, do Change) error {
-	if ss.hold != nil {
-		return ss.hold.apply(ss, sh, second, need, do)
+	if ss.txLock != nil {
+		return ss.txLock.apply(ss, sh, second, need, do)
 	}
 	var out outcome
-	err := ss.applyUnlessHeld(sh, second, need, do, &out)
-	if err == errHeld {
-		err = ss.applyAfterHolds(sh, second, need, do, &out)
+	err := ss.applyUnlessTxLocked(sh, second, need, do, &out)
+	if err == errTxLocked {
+		err = ss.applyAfterTxLocks(sh, second, need, do, &out)
 	}
 	if err == nil {
 		logged.Add(out.logged)
@@ -50,12 +50,12 @@ func (ss *Shards) applyToTwo(sh, second *Shard, need Reservation, logged *AOFPos
 
 // Reasons why a change did not run, and can run later.
 var (
-	errHeld       = errors.New("node: a Hold has the shard")
+	errTxLocked   = errors.New("node: a TxLock has the shard")
 	errAOFChanged = errors.New("node: the AOF was switched on or off")
 )
 
-// applyUnlessHeld does the steps 1 to 4 of Apply, or returns errHeld.
-func (ss *Shards) applyUnlessHeld(sh, second *Shard, need Reservation, do Change, out *outcome) error {
+// applyUnlessTxLocked does the steps 1 to 4 of Apply, or returns errTxLocked.
+func (ss *Shards) applyUnlessTxLocked(sh, second *Shard, need Reservation, do Change, out *outcome) error {
 	for {
 		j := ss.journal.Load()
 		if err := j.reserve(need); err != nil {
@@ -74,8 +74,8 @@ func (ss *Shards) applyUnlessHeld(sh, second *Shard, need Reservation, do Change
 	}
 }
 
-// applyAfterHolds waits until no Hold has the shards, and does the steps 1 to 4 of Apply before the next Hold begins.
-func (ss *Shards) applyAfterHolds(sh, second *Shard, need Reservation, do Change, out *outcome) error {
+// applyAfterTxLocks waits until no TxLock has the shards, and does the steps 1 to 4 of Apply before the next TxLock begins.
+func (ss *Shards) applyAfterTxLocks(sh, second *Shard, need Reservation, do Change, out *outcome) error {
 	low, high := inOrder(sh, second)
 	low.gate.Lock()
 	defer low.gate.Unlock()
@@ -83,7 +83,7 @@ func (ss *Shards) applyAfterHolds(sh, second *Shard, need Reservation, do Change
 		high.gate.Lock()
 		defer high.gate.Unlock()
 	}
-	return ss.applyUnlessHeld(sh, second, need, do, out)
+	return ss.applyUnlessTxLocked(sh, second, need, do, out)
 }
 
 // inOrder returns two shards in the order in which they are locked, so that two changes cannot wait for each other.
@@ -121,7 +121,8 @@ func (ss *Shards) carryOut(out *outcome) {
 	if ss.alarm.Idle() && ss.node.HasUpkeep() { // the timers had nothing to wait for
 		out.nextTimer = 0
 	}
-	if ss.alarm.WakeAt(out.nextTimer); !out.onlyTimers() {
+	ss.alarm.WakeAt(out.nextTimer)
+	if !out.onlyTimers() {
 		ss.notify(out)
 	}
 	if ss.finishedBytes.Load() != 0 {
@@ -198,14 +199,15 @@ type RareOutcome struct {
 	Claimed   []store.Claimed // jobs whose keys are free
 	Ended     []store.Ended   // jobs whose end somebody waits for, and those that died
 	Scheduled []string        // schedules that changed
-	Movers    []*store.Ticket // waiters whose turn has come to move a job
+	Movers    []store.Mover   // waiters whose turn has come to move a job
 	Ruled     []string        // entries with rules that changed
 	Expired   []store.Expired
 	safe      []*replacement.Replacement // whose removals may go to other nodes now
 }
 
-// applyLocked is the part of applyToTwo under the locks of the shards. After errHeld or errAOFChanged, nothing has
-// changed. If do panics, the lock is released, and the records that do made are appended.
+// applyLocked locks the shards, runs a change, and appends its records before it unlocks them, so the AOF has the order of the
+// changes. After errTxLocked or errAOFChanged, nothing has changed. If do panics, the lock is released, and the records that do made
+// are appended.
 func (ss *Shards) applyLocked(sh, second *Shard, j *Journal, need Reservation, do Change, out *outcome) error {
 	if second == nil {
 		sh.mu.Lock()
@@ -215,8 +217,8 @@ func (ss *Shards) applyLocked(sh, second *Shard, j *Journal, need Reservation, d
 		defer unlock(sh, second)
 	}
 	switch {
-	case sh.held, second != nil && second.held:
-		return errHeld
+	case sh.txLocked, second != nil && second.txLocked:
+		return errTxLocked
 	case ss.journal.Load() != j:
 		return errAOFChanged
 	}
@@ -265,7 +267,8 @@ func (ss *Shards) prepare(sh *Shard, j *Journal, now int64) {
 		sh.store.Detach()
 	}
 	v := ss.peers.View()
-	if sh.store.SetView(v); v.Minority != sh.minority {
+	sh.store.SetView(v)
+	if v.Minority != sh.minority {
 		ss.noteMajority(sh, v, now)
 	}
 	if ss.StaysAmple(0) {

@@ -3,12 +3,13 @@
 //
 //	apply.go          how a job changes: reserve, lock, change, append, send, wake; read it first
 //	shards.go         the shards, and what can be read without their locks
-//	hold.go           how several changes become one
+//	txlock.go         how several changes become one
 //	replacement.go    other nodes hear of removals only after the additions that replace them
 //	journal.go        positions in the AOF, and the space that a change reserves there
 //	post.go           send the messages of a change
 //	thaw.go           the first change after the process has stood still
 //	memory.go         memory levels and eviction
+//	queue_memory.go   the memory of each queue
 //	defrag.go         when to move jobs out of sparse pages
 //	finished.go       the memory of finished jobs
 //	read.go           look at jobs and queues
@@ -24,6 +25,6 @@
 // Each shard has a mutex. Only a move to another queue holds two, always in the same order. Under it, there must be no I/O, no wait and
 // no log line. The AOF and the links take locks of their own under it, but only for a short time.
 //
-// Each shard also has a gate, which a Hold keeps across several changes. Gates are taken in the order of the shards, before their mutexes,
+// Each shard also has a gate, which a TxLock keeps across several changes. Gates are taken in the order of the shards, before their mutexes,
 // and without a reservation in the AOF. Package node states the order of all locks.
 package shards

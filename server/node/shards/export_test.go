@@ -4,4 +4,4 @@ package shards
 
 const CursorShift = cursorShift
 
-func (ss *Shards) Unlogged() int { return ss.hold.unlogged() }
+func (ss *Shards) Unlogged() int { return ss.txLock.unlogged() }

@@ -56,16 +56,6 @@ func (ss *Shards) StaysAmple(more int64) bool {
 	return ss.usedAtMost.Load()+more <= ss.ampleUpTo.Load()
 }
 
-// HasMemory reports whether the memory level is 0, and so many more bytes stay within the limit.
-func (ss *Shards) HasMemory(more int64) bool {
-	if ss.StaysAmple(more) {
-		return true
-	}
-	limit := ss.maxMemory.Load()
-	fits := limit <= 0 || ss.usedAtMost.Load()+more <= limit || ss.Used()+more <= limit
-	return fits && ss.MemoryLevel() == 0
-}
-
 // SetNoEviction disables or enables eviction.
 func (ss *Shards) SetNoEviction(on bool) { ss.noEviction.Store(on) }
 
@@ -92,7 +82,7 @@ func (ss *Shards) Pressure() store.Pressure {
 const evictBatch = 64
 
 // EvictDelivered evicts jobs that can never be delivered again, the oldest of each shard first, until the memory level
-// is below 2. It reports false if it cannot get there. In a Hold, it evicts only from the shards of that.
+// is below 2. It reports false if it cannot get there. In a TxLock, it evicts only from the shards of that.
 func (ss *Shards) EvictDelivered() bool {
 	for ss.MemoryLevel() >= 2 {
 		if ss.noEviction.Load() || ss.evict() == 0 {
@@ -105,7 +95,7 @@ func (ss *Shards) EvictDelivered() bool {
 // evict evicts one batch from each shard and returns how many jobs that were.
 func (ss *Shards) evict() (evicted int) {
 	for _, sh := range ss.all {
-		if ss.hold != nil && !ss.hold.has(sh) {
+		if ss.txLock != nil && !ss.txLock.has(sh) {
 			continue
 		}
 		err := ss.Apply(sh, ForJobs(evictBatch), &AOFPos{},

@@ -10,7 +10,8 @@ func (ss *Shards) ListsWith(prefixes []string, yield func(name string) bool) {
 	ss.eachName(prefixes, func(_ *store.Shard, name string, hasQueued bool) bool { return !hasQueued || yield(name) })
 }
 
-// QueuesWith is ListsWith for the queues of ScanQueues.
+// QueuesWith calls yield with the queues that have one of the prefixes, under a shard's lock. Without all, it shows only live
+// queues.
 func (ss *Shards) QueuesWith(prefixes []string, all bool, yield func(store.QueueStat) bool) {
 	now := ss.clock.Now()
 	ss.eachName(prefixes, func(s *store.Shard, name string, _ bool) bool {

@@ -20,7 +20,7 @@ func (ss *Shards) Get(id *jobid.ID, look func(*store.Job)) (ok bool) {
 	return ok
 }
 
-// WithheldAck is store.Shard.WithheldAck.
+// WithheldAck returns the token with which an unknown job was acknowledged, if the other nodes must not hear of that yet.
 func (ss *Shards) WithheldAck(id *jobid.ID) (token int64, ok bool) {
 	ss.ByHash(id.Hash()).Read(func(s *store.Shard) { token, ok = s.WithheldAck(id) })
 	return token, ok
@@ -78,6 +78,12 @@ func (ss *Shards) HasDelivery(id *jobid.ID, token int64) (has bool) {
 // QueueStat returns the statistics of a queue. ok is false if there is no such queue.
 func (ss *Shards) QueueStat(name []byte) (st store.QueueStat, ok bool) {
 	ss.ByQueue(name).Read(func(s *store.Shard) { st, ok = s.Stat(ss.clock.Now(), name, false) })
+	return st, ok
+}
+
+// AnyQueueStat is like QueueStat, but also finds a name that has jobs and no queue yet; see ScanQueues.
+func (ss *Shards) AnyQueueStat(name []byte) (st store.QueueStat, ok bool) {
+	ss.ByQueue(name).Read(func(s *store.Shard) { st, ok = s.Stat(ss.clock.Now(), name, true) })
 	return st, ok
 }
 

@@ -19,10 +19,10 @@ func (ss *Shards) With(r *replacement.Replacement) *Shards {
 	if r == nil {
 		return ss
 	}
-	return &Shards{state: ss.state, hold: ss.hold, replacement: r}
+	return &Shards{state: ss.state, txLock: ss.txLock, replacement: r}
 }
 
-// EndReplacement is called after the last change of a Replacement, which may be nil, and after the end of its Hold.
+// EndReplacement is called after the last change of a Replacement, which may be nil, and after the end of its TxLock.
 func (ss *Shards) EndReplacement(r *replacement.Replacement) {
 	if r != nil && r.Close() {
 		ss.release(r)
@@ -30,7 +30,7 @@ func (ss *Shards) EndReplacement(r *replacement.Replacement) {
 }
 
 // DelayReplacement withholds the removals of a Replacement, which may be nil, at least until release is called. That must happen once,
-// outside a Hold. The Replacement must not have ended yet.
+// outside a TxLock. The Replacement must not have ended yet.
 func (ss *Shards) DelayReplacement(r *replacement.Replacement) (release func()) {
 	if r == nil {
 		return func() {}
@@ -55,13 +55,13 @@ func (ss *Shards) ResumeReplacements() {
 	ss.EndReplacement(r)
 }
 
-// Replacing returns the Shards for a command in a Hold that replaces jobs. The Replacement ends with the Hold, unless the command
+// Replacing returns the Shards for a command in a TxLock that replaces jobs. The Replacement ends with the TxLock, unless the command
 // is part of a larger one.
 func (ss *Shards) Replacing() *Shards {
 	if ss.replacement != nil {
 		return ss
 	}
-	r, h := ss.BeginReplacement(), ss.hold
+	r, h := ss.BeginReplacement(), ss.txLock
 	h.after = append(h.after, func() { h.outer.EndReplacement(r) })
 	return ss.With(r)
 }

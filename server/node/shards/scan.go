@@ -20,7 +20,8 @@ func (ss *Shards) ScanJobs(cursor uint64, steps int, queue []byte, yield func(*s
 	return ss.ScanJobsOfShards(cursor, steps, queue, func(_ *store.Shard, j *store.Job) bool { return yield(j) })
 }
 
-// ScanJobsOfShards is ScanJobs, and also passes the shard of each job.
+// ScanJobsOfShards calls yield with jobs and their locked shards, and returns the next cursor. With a queue, it visits only that
+// queue's shard.
 func (ss *Shards) ScanJobsOfShards(cursor uint64, steps int, queue []byte, yield func(*store.Shard, *store.Job) bool) uint64 {
 	first, last := 0, len(ss.all)
 	if queue != nil {

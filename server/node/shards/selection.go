@@ -35,7 +35,8 @@ func (ss *Shards) PageFrom(from uint64, steps, count int, wanted func(name strin
 			}
 			return false
 		}
-		if steps--; wanted(name) {
+		steps--
+		if wanted(name) {
 			if q, _ := s.Stat(now, []byte(name), true); q.Held.Jobs > 0 {
 				count--
 			}

@@ -25,14 +25,14 @@ type Node interface {
 	DefaultCopies() int
 }
 
-// Shards has the jobs of a node. All methods are safe for concurrent use, except in a Hold.
+// Shards has the jobs of a node. All methods are safe for concurrent use, except in a TxLock.
 type Shards struct {
 	*state
-	hold        *Hold                    // nil, except in the result of Hold.Shards
+	txLock      *TxLock                  // nil, except in the result of TxLock.Shards
 	replacement *replacement.Replacement // nil, except in the result of With
 }
 
-// state is what Shards shares with those of its Holds and Replacements.
+// state is what Shards shares with those of its TxLocks and Replacements.
 type state struct {
 	HashShift  uint  // hash16 >> HashShift is the number of the shard
 	QueueQuota Quota // names of queues
@@ -41,9 +41,10 @@ type state struct {
 	clock   clock.Clock
 	alarm   *clock.Alarm
 	peers   *peers.Peers
-	plain   *Shards // without a Hold or a Replacement
+	plain   *Shards // without a TxLock or a Replacement
 	all     []*Shard
 	journal atomic.Pointer[Journal] // nil while there is no AOF
+	policy  atomic.Pointer[store.Policy]
 
 	orphanAcks     Quota        // acknowledgements of unknown jobs
 	listShards     atomic.Int32 // shards with hasLists
@@ -65,12 +66,14 @@ const maxOrphanAcks = 100_000 // 200 bytes each
 func New(n Node, c clock.Clock, alarm *clock.Alarm, p *peers.Peers, count int) *Shards {
 	ss := &Shards{state: &state{node: n, clock: c, alarm: alarm, peers: p, HashShift: uint(16 - bits.TrailingZeros(uint(count)))}}
 	ss.plain = ss
+	ss.SetPolicy(store.Policy{})
 	ss.orphanAcks.SetMax(maxOrphanAcks)
 	places := new(sequence)
 	for i := range count {
 		sh := &Shard{number: i, store: store.NewShard(c.Now(), store.Limits{
 			Queues: &ss.QueueQuota, OrphanAcks: &ss.orphanAcks, Nodes: p.Index, Seed: p.Self.Rand(),
-			Backlogged: p.Backlogged, Links: peers.Load{Peers: p}, DefaultCopies: n.DefaultCopies, NextPlace: places.next,
+			Backlogged: p.Backlogged, Links: peers.Load{Peers: p}, DefaultCopies: n.DefaultCopies, Voters: p.Voters, NextPlace: places.next,
+			Policy: func() store.Policy { return *ss.policy.Load() },
 		})}
 		sh.nextTimer.Store(clock.Never)
 		ss.all = append(ss.all, sh)
@@ -81,7 +84,7 @@ func New(n Node, c clock.Clock, alarm *clock.Alarm, p *peers.Peers, count int) *
 // All returns the shards in the order of their numbers. The caller must not change the slice.
 func (ss *Shards) All() []*Shard { return ss.all }
 
-// Plain returns the Shards without a Hold or a Replacement, for work that outlasts them.
+// Plain returns the Shards without a TxLock or a Replacement, for work that outlasts them.
 func (ss *Shards) Plain() *Shards { return ss.plain }
 
 // Observe gives all shards an observer. It is for simulators, like node.Options.Manual.
@@ -92,9 +95,9 @@ func (ss *Shards) Observe(o store.Observer) {
 // Shard is a shard of the store with its lock.
 type Shard struct {
 	number       int
-	gate         sync.Mutex // locked by a Hold, and by those who had to wait for one; taken before mu
+	gate         sync.Mutex // locked by a TxLock, and by those who had to wait for one; taken before mu
 	mu           sync.Mutex
-	held         bool // only the Hold that has the gate may change the shard; under mu
+	txLocked     bool // only the TxLock that has the gate may change the shard; under mu
 	store        *store.Shard
 	fx           store.Effects // reused; under mu
 	frame        []byte        // buffer for messages, reused; under mu
@@ -123,10 +126,10 @@ func (sh *Shard) Read(look func(s *store.Shard)) {
 	look(sh.store)
 }
 
-// ReadSettled is read, but does not show what another caller's Hold has done only in part.
+// ReadSettled calls look under the shard's lock. It waits for another caller's TxLock, so it never shows half a transaction.
 func (ss *Shards) ReadSettled(sh *Shard, look func(s *store.Shard)) {
 	sh.mu.Lock()
-	if sh.held && ss.hold == nil {
+	if sh.txLocked && ss.txLock == nil {
 		sh.mu.Unlock()
 		sh.gate.Lock()
 		defer sh.gate.Unlock()
@@ -158,7 +161,8 @@ func (ss *Shards) noteLists(sh *Shard) {
 		sh.hasMisplaced.Store(has)
 	}
 	if at, was := sh.store.NextExpiry(), sh.nextExpiry.Load(); at != was {
-		if sh.nextExpiry.Store(at); at == 0 || was == 0 {
+		sh.nextExpiry.Store(at)
+		if at == 0 || was == 0 {
 			ss.expiringShards.Add(plusOrMinus(at != 0))
 		}
 	}
@@ -170,10 +174,10 @@ func (ss *Shards) HasLists() bool { return ss.listShards.Load() > 0 }
 // HasExpiringLists reports whether any shard has a NextExpiry.
 func (ss *Shards) HasExpiringLists() bool { return ss.expiringShards.Load() != 0 }
 
-// HasLists is [store.Shard.HasLists] after the last change.
+// HasLists reports whether the shard may have had a list after its last change. It takes no lock.
 func (sh *Shard) HasLists() bool { return sh.hasLists.Load() }
 
-// HasMisplaced is [store.Shard.HasMisplaced] after the last change.
+// HasMisplaced reports whether the shard may have had jobs to pass to the leader after its last change. It takes no lock.
 func (sh *Shard) HasMisplaced() bool { return sh.hasMisplaced.Load() }
 
 // NextExpiry returns when the next list expires; 0 if none does.
@@ -189,10 +193,13 @@ func plusOrMinus(plus bool) int32 {
 	return -1
 }
 
+// SetPolicy sets the defaults for jobs that fail or expire from now on. Call it before the AOF is loaded, which drops expired jobs.
+func (ss *Shards) SetPolicy(p store.Policy) { ss.policy.Store(&p) }
+
 // SetMaxQueues sets the limit for the number of queues. Existing queues stay.
 func (ss *Shards) SetMaxQueues(most int64) { ss.QueueQuota.SetMax(most) }
 
-// Quota is a limit that all shards share. It implements store.Quota.
+// Quota is a limit that all shards share. It implements model.Quota.
 type Quota struct{ max, taken atomic.Int64 }
 
 // Take takes one, and reports false if the limit is reached.

@@ -9,7 +9,8 @@ import (
 // after a long time without a change, the process has stood still, and the peers may have taken over its jobs.
 func (ss *Shards) thawIfFrozen(sh *Shard, now int64) {
 	last := sh.changedAt
-	if sh.changedAt = now; now-last > peers.MinFreeze && last != 0 && ss.peers.MayBeTakenOver(now-last) {
+	sh.changedAt = now
+	if now-last > peers.MinFreeze && last != 0 && ss.peers.MayBeTakenOver(now-last) {
 		ss.thaw(sh.store, now, now-last)
 	}
 }

@@ -26,6 +26,19 @@ func TestRightsOfTheUser(t *testing.T) {
 	}, strings.Fields("--beanstalk-user mailer --user mailer on >secret ~mail +@produce +@consume")...)
 }
 
+func TestLimitedWorkerNeedNotIgnoreDefault(t *testing.T) {
+	aloneAndForwarded(t, func(t *testing.T, a, _ *servertest.Server) {
+		a.Dial(t).Job("default", "forbidden")
+		job := connect(t, a).only("mail").insert(plainPut)
+		c := connect(t, a)
+		c.is("watch mail", "WATCHING 2")
+		c.is("reserve", reserved(job))
+		c.is(poll, "TIMED_OUT")
+		c.is("watch pay", "WATCHING 3")
+		c.is(poll, "INTERNAL_ERROR")
+	}, strings.Fields("--beanstalk-user mailer --user mailer on >secret ~mail +@produce +@consume")...)
+}
+
 func TestJobsOfOtherUsersAreHidden(t *testing.T) {
 	t.Parallel()
 	s := start(t, "--appendonly", "yes", "--aof-segment-size", "1mb")

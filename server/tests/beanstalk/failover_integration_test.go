@@ -33,7 +33,7 @@ func execCluster(t *testing.T) (leader *servertest.Process, followers []*servert
 	}
 	servertest.JoinAt(t, all[0].Addr, all[1].Addr, all[2].Addr)
 	var i int
-	servertest.Until(t, "the nodes agree on a leader", patience, func() bool {
+	servertest.Until(t, "the nodes agree on a leader", testTimeout, func() bool {
 		id := clients[0].ClusterInfo("cluster_leader")
 		i = slices.IndexFunc(clients, func(c *servertest.Client) bool { return c.Self().ID == id })
 		return i >= 0 && clients[1].ClusterInfo("cluster_leader") == id && clients[2].ClusterInfo("cluster_leader") == id

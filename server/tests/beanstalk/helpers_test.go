@@ -17,8 +17,8 @@ import (
 
 func TestMain(m *testing.M) { servertest.Main(m) }
 
-// patience is the most time that a test waits for anything.
-const patience = time.Minute
+// testTimeout is the most time that a test waits for anything.
+const testTimeout = time.Minute
 
 func withPort(directives ...string) []string {
 	return append([]string{"--beanstalk-port", "any"}, directives...)
@@ -68,7 +68,7 @@ var announcesBody = regexp.MustCompile(`^(?:OK|RESERVED \d+|FOUND \d+) (\d+)\r\n
 
 func (c *client) read() string {
 	c.t.Helper()
-	require.NoError(c.t, c.raw.Conn.SetReadDeadline(time.Now().Add(patience)))
+	require.NoError(c.t, c.raw.Conn.SetReadDeadline(time.Now().Add(testTimeout)))
 	text, err := c.r.ReadString('\n')
 	require.NoError(c.t, err)
 	if m := announcesBody.FindStringSubmatch(text); m != nil {
@@ -98,7 +98,7 @@ func (c *client) is(request, want string) {
 // ends checks all that comes until the broker closes the connection.
 func (c *client) ends(want string) {
 	c.t.Helper()
-	require.NoError(c.t, c.raw.Conn.SetReadDeadline(time.Now().Add(patience)))
+	require.NoError(c.t, c.raw.Conn.SetReadDeadline(time.Now().Add(testTimeout)))
 	rest, err := io.ReadAll(c.r)
 	require.NoError(c.t, err)
 	require.Equal(c.t, want, string(rest))
@@ -143,5 +143,5 @@ func (c *client) shows(request string, lines ...string) {
 // awaits waits for a line of statistics.
 func (c *client) awaits(request, line string) {
 	c.t.Helper()
-	servertest.Until(c.t, request+" shows "+line, patience, func() bool { return strings.Contains(c.do(request), "\n"+line+"\n") })
+	servertest.Until(c.t, request+" shows "+line, testTimeout, func() bool { return strings.Contains(c.do(request), "\n"+line+"\n") })
 }

@@ -33,7 +33,7 @@ func runScript(t *testing.T, script, library, interpreter string, check ...strin
 		servertest.Missing(t, "the library is not installed (%v): apt-get install %s", err, library)
 	}
 	aloneAndForwarded(t, func(t *testing.T, a, _ *servertest.Server) {
-		ctx, cancel := context.WithTimeout(t.Context(), patience)
+		ctx, cancel := context.WithTimeout(t.Context(), testTimeout)
 		defer cancel()
 		var problems strings.Builder
 		cmd := exec.CommandContext(ctx, interpreter, filepath.Join("testdata", script), addrOf(a))
@@ -47,7 +47,7 @@ func runScript(t *testing.T, script, library, interpreter string, check ...strin
 func TestGoBeanstalk(t *testing.T) {
 	aloneAndForwarded(t, func(t *testing.T, a, _ *servertest.Server) {
 		nc := servertest.Dial(t, addrOf(a)).Conn
-		require.NoError(t, nc.SetDeadline(time.Now().Add(patience)))
+		require.NoError(t, nc.SetDeadline(time.Now().Add(testTimeout)))
 		c := gobeanstalk.NewConn(nc)
 		tube, tubes := gobeanstalk.NewTube(c, "mail"), gobeanstalk.NewTubeSet(c, "mail", "other")
 		job, err := tube.Put([]byte("hello"), 5, 0, time.Hour)
@@ -58,12 +58,12 @@ func TestGoBeanstalk(t *testing.T) {
 			require.Equal(t, job, id)
 			require.Equal(t, "hello", string(body))
 		}
-		isJob(tubes.Reserve(patience))
+		isJob(tubes.Reserve(testTimeout))
 		require.NoError(t, c.Touch(job))
 		require.NoError(t, c.Release(job, 6, time.Hour))
 		isJob(tube.PeekDelayed())
 		require.NoError(t, c.KickJob(job))
-		isJob(tubes.Reserve(patience))
+		isJob(tubes.Reserve(testTimeout))
 		require.NoError(t, c.Bury(job, 7))
 		isJob(tube.PeekBuried())
 		stats, err := c.StatsJob(job)

@@ -15,7 +15,7 @@ func TestFullNodeStillDelivers(t *testing.T) {
 	c := connect(t, start(t, "--maxmemory", "8mb"))
 	job := c.insert(plainPut)
 	large := put(2000, 0, hour, strings.Repeat("x", 256<<10))
-	servertest.Until(t, "the node is full", patience, func() bool { return c.do(large) == "OUT_OF_MEMORY" })
+	servertest.Until(t, "the node is full", testTimeout, func() bool { return c.do(large) == "OUT_OF_MEMORY" })
 	c.is("reserve", reserved(job))
 	c.is("delete "+job, "DELETED")
 }

@@ -126,7 +126,7 @@ func TestKickOfACopy(t *testing.T) {
 		c, r := connect(t, a), b.Dial(t)
 		job := c.insert(put(0, hour, hour, "x"))
 		var id string
-		servertest.Until(t, "the copy is there", patience, func() bool {
+		servertest.Until(t, "the copy is there", testTimeout, func() bool {
 			id = regexp.MustCompile(`D-\S+`).FindString(r.Do("JSCAN", "BUSYLOOP"))
 			return id != ""
 		})

@@ -6,8 +6,6 @@ import (
 	"flag"
 	"fmt"
 	"math/rand/v2"
-	"net"
-	"os/exec"
 	"path/filepath"
 	"regexp"
 	"slices"
@@ -25,13 +23,7 @@ var seed = flag.Uint64("beanstalk.seed", 1, "the seed of TestSameAsBeanstalkd")
 // startBeanstalkd returns the path of its socket.
 func startBeanstalkd(t *testing.T) string {
 	path := filepath.Join(t.TempDir(), "s")
-	cmd := exec.CommandContext(t.Context(), servertest.Need(t, "beanstalkd"), "-l", "unix:"+path)
-	require.NoError(t, cmd.Start())
-	t.Cleanup(func() { _ = cmd.Wait() })
-	servertest.Until(t, "beanstalkd listens", patience, func() bool {
-		nc, err := net.DialTimeout("unix", path, patience)
-		return err == nil && nc.Close() == nil
-	})
+	servertest.ExecOther(t, path, servertest.Need(t, "beanstalkd"), "-l", "unix:"+path)
 	return path
 }
 

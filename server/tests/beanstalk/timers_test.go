@@ -11,7 +11,7 @@ func TestDeadlineSoon(t *testing.T) {
 		c := connect(t, a)
 		job := c.insert(put(0, 0, 2, "x"))
 		// A busy machine may miss the last second of a lease. Then the job comes again.
-		servertest.Until(t, "a wait ends with a warning", patience, func() bool { return c.do("reserve") == "DEADLINE_SOON" })
+		servertest.Until(t, "a wait ends with a warning", testTimeout, func() bool { return c.do("reserve") == "DEADLINE_SOON" })
 		ready := c.only("other").insert(plainPut)
 		c.is("reserve", reserved(ready))
 		c.is("delete "+job, "DELETED")

@@ -384,7 +384,7 @@ func TestLostCopies(t *testing.T) {
 	require.Equal(t, false, b.eval(shown))
 	nodes[2].Stop(t)
 	b.see("jobs have too few copies")
-	b.until(`/Left for this node to copy: [1-9]\d*\. Copied again since it started: 0\./.test(document.body.innerText)`)
+	b.until(`/Counted by this node: [1-9]\d*\. Copied again since it started: 0\./.test(document.body.innerText)`)
 	c.Meet(servertest.Start(t).Dial(t))
 	b.until("!" + shown)
 	require.NotEqual(t, "0", c.Info("cluster", "total_jobs_copied_again"))

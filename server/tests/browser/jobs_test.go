@@ -37,7 +37,8 @@ func jobsIn(t *testing.T, c *servertest.Client, queue, state string) (ids []stri
 		for _, id := range page[1].([]any) {
 			ids = append(ids, id.(string))
 		}
-		if cursor = page[0].(string); cursor == "0" {
+		cursor = page[0].(string)
+		if cursor == "0" {
 			return ids
 		}
 	}
@@ -119,7 +120,7 @@ func TestSearch(t *testing.T) {
 	b.eval("document.body.dispatchEvent(new KeyboardEvent('keydown', { key: '/', bubbles: true }))")
 	b.do(chromedp.KeyEvent("mail" + kb.Enter))
 	b.seeIn("#queues", "mail-eu")
-	b.see("No job has this unique key, or this text in its body,")
+	b.see("No job has this number or unique key, or this text in its body,")
 	b.search("Zoë")
 	b.seeIn("#jobs tr", "mail-eu")
 	b.search("%*[off]?")

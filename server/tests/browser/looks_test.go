@@ -202,8 +202,8 @@ func TestLooks(t *testing.T) {
 			continue // the dark view has the same width
 		}
 		b := open(t, c, "", look.dark)
-		b.until("document.body.innerText.split('of 64 MiB').length === 4") // all nodes show their memory
-		b.allow("404")                                                     // a worker's job may end before the page has read it
+		b.until("document.body.innerText.split('maxmemory 64 MiB').length === 4") // all nodes show their memory
+		b.allow("404")                                                            // a worker's job may end before the page has read it
 		b.resize(look.width, look.height, look.phone)
 		for _, v := range views {
 			b.visit(v.hash)

@@ -88,6 +88,8 @@ func TestHostileSchedules(t *testing.T) {
 	for _, name := range names {
 		setSchedule(t, c, name, when, evil+strings.Repeat("q", 300), evil+name, "0", "UNIQUE", evil+strings.Repeat("k", 300))
 	}
+	names = append(names, "often") // its last run widens the table
+	setSchedule(t, c, "often", "@every 1s", "q", "x", "0")
 	b := open(t, c, "", true)
 	b.visit("#/schedules")
 	b.until(fmt.Sprintf("%s === %d", scheduleRows, len(names)))
@@ -96,7 +98,8 @@ func TestHostileSchedules(t *testing.T) {
 			b.until(fmt.Sprintf("[...document.querySelectorAll('td.first')].some((e) => e.textContent === decodeURIComponent(%q))", url.PathEscape(name)))
 		}
 	}
-	for _, width := range []int64{1280, 1081, 900, 390} {
+	b.until(`[...document.querySelectorAll('[data-label="Last run"]')].some((e) => e.textContent.includes(':'))`)
+	for _, width := range []int64{1280, 1241, 1181, 1081, 900, 390} {
 		b.resize(width, 844, width == 390)
 		require.LessOrEqual(t, b.eval("document.documentElement.scrollWidth"), float64(width))
 		require.EqualValues(t, 0, b.eval("document.querySelector('.card').scrollWidth - document.querySelector('.card').clientWidth"), "the table fits %d pixels", width)

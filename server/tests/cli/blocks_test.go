@@ -25,12 +25,7 @@ var runners = map[string]func(t *testing.T, text string){
 	"conf": runConfiguration,
 	"go":   runGo,
 	"js": func(t *testing.T, text string) {
-		if _, err := os.Stat(nodeModules + "/redis"); err != nil {
-			servertest.Missing(t, "no node-redis: apt-get install node-redis")
-		}
-		dir := t.TempDir()
-		require.NoError(t, os.Symlink(nodeModules, filepath.Join(dir, "node_modules"))) // import ignores NODE_PATH
-		runWorker(t, filepath.Join(dir, "worker.mjs"), text, interpreted(servertest.Need(t, "node")))
+		runWorker(t, nodeProgram(t), text, interpreted(servertest.Need(t, "node")))
 	},
 	"php": func(t *testing.T, text string) {
 		dir := t.TempDir()
@@ -49,6 +44,16 @@ var runners = map[string]func(t *testing.T, text string){
 
 // nodeModules is where Debian installs the libraries of Node.js.
 const nodeModules = "/usr/share/nodejs"
+
+// nodeProgram returns the path for a program that imports node-redis.
+func nodeProgram(t *testing.T) string {
+	if _, err := os.Stat(nodeModules + "/redis"); err != nil {
+		servertest.Missing(t, "no node-redis: apt-get install node-redis")
+	}
+	dir := t.TempDir()
+	require.NoError(t, os.Symlink(nodeModules, filepath.Join(dir, "node_modules"))) // import ignores NODE_PATH
+	return filepath.Join(dir, "worker.mjs")
+}
 
 // TestBlocks runs the programs and configurations of the manual.
 func TestBlocks(t *testing.T) {

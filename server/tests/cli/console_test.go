@@ -39,6 +39,7 @@ var notByTestConsole = map[string]map[string]string{
 	"docs/operate/backup.md": {
 		"redis-cli -p 7711 BACKUP snapshot": "TestBackupAsDocumented in server/tests/durable runs it with other directories",
 		"backup=/mnt/backups/":              "the same",
+		"disqo import /mnt/backups/":        "the same",
 	},
 	"docs/performance.md": {
 		"make performance AGAINST=disque=path/to/disque-server,": "takes 25 minutes, and needs Disque",
@@ -49,11 +50,12 @@ var notByTestConsole = map[string]map[string]string{
 // setup has the commands that a page expects to have run before.
 var setup = map[string]string{
 	"docs/operate/production.md":      threeMachines,
+	"docs/operate/backup.md":          "disqo; redis-cli -p 7711 -r 3 ADDJOB mail hello 0",
 	"docs/operate/memory.md":          "disqo",
 	"docs/operate/troubleshooting.md": "disqo; redis-cli -p 7711 -r 3 ADDJOB mail hello 0; redis-cli -p 7711 PAUSE mail out bcast",
 	"docs/reference/aof.md":           "disqo --appendonly yes; redis-cli -p 7711 ADDJOB mail hello 0; stop 7711",
 	"docs/operate/security.md":        "OLD=the-old-secret-of-all-nodes NEW=the-new-secret-of-all-nodes; disqo --cluster-secret $OLD",
-	"docs/migrate/disque.md":          `for d in a b c; do mkdir $d; gunzip -c "$root/server/disqueaof/testdata/stopped.aof.gz" >$d/disque.aof; done; disqo`,
+	"docs/migrate/disque.md":          `for d in a b c; do mkdir $d; gunzip -c "$root/cmd/disqo/importer/disqueaof/testdata/stopped.aof.gz" >$d/disque.aof; done; disqo`,
 }
 
 // threeMachines stands in for the machines of the production guide. Where the reader restarts the service, it starts
@@ -93,7 +95,7 @@ stop() {
 	rm "$run/$1.pid"
 }
 disqo() {
-	case ${1-} in top | completion | import-disque | help | version | --help | --version | --healthcheck | --readycheck | --configcheck)
+	case ${1-} in top | completion | export | import | import-disque | help | version | --help | --version | --healthcheck | --readycheck | --configcheck)
 		command disqo "$@"
 		return
 		;;
@@ -130,6 +132,7 @@ func TestConsole(t *testing.T) {
 	servertest.Need(t, "redis-cli")
 	servertest.Need(t, "curl")
 	servertest.Need(t, "ip")
+	servertest.Need(t, "jq")
 	servertest.Need(t, "openssl")
 	apart := ownNamespace(t)
 	root, err := filepath.Abs("../../..")

@@ -70,19 +70,7 @@ func startOther(t *testing.T, name string, args ...string) (port string) {
 	require.NoError(t, l.Close())
 	_, port, err = net.SplitHostPort(addr)
 	require.NoError(t, err)
-	cmd := exec.Command(name, append(args, port)...)
-	require.NoError(t, cmd.Start())
-	t.Cleanup(func() {
-		_ = cmd.Process.Kill()
-		_ = cmd.Wait()
-	})
-	servertest.Until(t, name+" is ready", waitTimeout, func() bool {
-		c, err := net.DialTimeout("tcp", addr, time.Second)
-		if err == nil {
-			_ = c.Close()
-		}
-		return err == nil
-	})
+	servertest.ExecOther(t, addr, name, append(args, port)...)
 	return port
 }
 

@@ -57,5 +57,5 @@ func TestRetriesGuide(t *testing.T) {
 	rest := strings.Join(lines, "\n")
 	require.Regexp(t, `(?s)^id\n`+jobID+`\nqueue\nmail\nstate\ndead\n.*\npriority\n2000\nmax-tries\n5\ntries\n5\nbackoff-base\n1\nbackoff-max\n3600\n`+
 		`backing-off\n0\ngeneration\n1\nreason\n550 mailbox full\ndied-at\n\d+\nfailed-at\n.*\nname\nmail\nlen\n0\n.*\ndead\n1\n.*\nnacked\n5\n.*`+
-		`\npurged\n0\nreturned\n0\nretrying\n0\ndone\n1\nfailed\n5\n1\n1$`, rest)
+		`\npurged\n0\nreturned\n0\nretrying\n0\ndone\n1\nfailed\n5\nmemory-bytes\n\d+\n1\n1$`, rest)
 }

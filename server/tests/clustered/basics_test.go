@@ -172,6 +172,6 @@ func TestEveryNodeNamesThePauseOfOne(t *testing.T) {
 	s.c[0].Job("q", "body")
 	requireReplies(t, s.c[0], "out", "PAUSE q out")
 	for _, c := range s.c {
-		s.eventually("the totals name the pause", func() bool { return strings.HasSuffix(c.Do("QSTAT", "q", "CLUSTER"), "waits-for\r\n$5\r\npause\r\n") })
+		s.eventually("the totals name the pause", func() bool { return strings.Contains(c.Do("QSTAT", "q", "CLUSTER"), "waits-for\r\n$5\r\npause\r\n") })
 	}
 }

@@ -84,7 +84,7 @@ func capture(t *testing.T, text string, ports ...string) (stop func() (heard, fo
 func TestNothingToHear(t *testing.T) {
 	t.Parallel()
 	for _, secret := range []string{"", "s3cret"} {
-		s := cluster(t, 3, "--cluster-secret", secret, "--cluster-node-timeout", "1000")
+		s := cluster(t, 3, "--cluster-secret", secret)
 		var ports []string
 		for _, c := range s.c {
 			ports = append(ports, c.Self().Bus)

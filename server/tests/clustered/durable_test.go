@@ -34,7 +34,7 @@ func TestAllKilled(t *testing.T) {
 	list := startProcesses(t, 3, directives...)
 	s := dialAll(t, list)
 	const n = 100
-	s.c[0].Send(addjobs(n, "q", "REPLICATE", "3", "RETRY", "2"))
+	s.c[0].Send(addjobs(n, "q", "REPLICATE", "3", "RETRY", "8"))
 	left := map[string]bool{}
 	for range n {
 		left[jobID(t, s.c[0].Raw())] = true
@@ -46,7 +46,7 @@ func TestAllKilled(t *testing.T) {
 	for _, j := range decodeJobs(t, s.c[0].Do("GETJOB", "COUNT", "20", "FROM", "q")) {
 		require.True(t, left[j.id], "an acknowledged job is delivered")
 	}
-	delayed := s.c[1].Job("q", "delayed", "REPLICATE", "3", "DELAY", "1", "RETRY", "2")
+	delayed := s.c[1].Job("q", "delayed", "REPLICATE", "3", "DELAY", "1", "RETRY", "8")
 	left[delayed] = true
 	once := s.c[0].Job("once", "b", "REPLICATE", "1", "RETRY", "0")
 	spent := s.c[0].Job("spent", "b", "REPLICATE", "1", "RETRY", "0")

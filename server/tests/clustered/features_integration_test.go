@@ -16,7 +16,7 @@ import (
 // Runs may be left out only until it has taken over.
 func TestScheduleOfCluster(t *testing.T) {
 	t.Parallel()
-	nodes, c := startNodes(t)
+	nodes, c := startNodes(t, "--cluster-node-timeout", "1000")
 	require.Equal(t, "+OK\r\n", c[0].Do("SCHEDULE", "tick", "* * * * * *", "q", "b", "1000", "RETRY", "60"))
 	survivor := c[2] // has a copy of each job
 	runs := waitForRuns(t, survivor, 0)

@@ -15,10 +15,10 @@ import (
 )
 
 // startNodes starts three nodes that know each other.
-func startNodes(t *testing.T) (nodes []*servertest.Process, clients []*servertest.Client) {
+func startNodes(t *testing.T, directives ...string) (nodes []*servertest.Process, clients []*servertest.Client) {
 	var addrs []string
 	for range 3 {
-		p := servertest.Exec(t, "--cluster-node-timeout", "1000")
+		p := servertest.Exec(t, directives...)
 		nodes, addrs, clients = append(nodes, p), append(addrs, p.Addr), append(clients, p.Dial(t))
 	}
 	servertest.JoinAt(t, addrs...)
@@ -29,20 +29,20 @@ func startNodes(t *testing.T) (nodes []*servertest.Process, clients []*servertes
 func TestUniqueJobAndItsEndAtOtherNodes(t *testing.T) {
 	t.Parallel()
 	_, c := startNodes(t)
-	id := strings.TrimSpace(c[0].Do("ADDJOB", "q", "b", "1000", "REPLICATE", "1", "UNIQUE", "k"))
+	id := strings.TrimSpace(c[0].Do("ADDJOB", "q", "b", "0", "REPLICATE", "1", "UNIQUE", "k"))
 	for range 2 {
 		for _, other := range c {
-			require.Equal(t, id, strings.TrimSpace(other.Do("ADDJOB", "q", "b", "1000", "UNIQUE", "k")))
+			require.Equal(t, id, strings.TrimSpace(other.Do("ADDJOB", "q", "b", "0", "UNIQUE", "k")))
 		}
 	}
 	c[2].Send("PING\r\nWAITJOB " + id[1:] + " 20000\r\n")
 	require.Equal(t, "+PONG\r\n", c[2].Raw(), "replies are sent when all commands that have arrived are begun")
-	require.Contains(t, c[1].Do("GETJOB", "TIMEOUT", "9000", "FROM", "q"), id[1:])
+	require.Contains(t, c[1].Do("GETJOB", "TIMEOUT", "25000", "FROM", "q"), id[1:])
 	c[2].Silent(200 * time.Millisecond) // the job has moved, but not ended
 	c[0].Do("ACKJOB", id[1:])
 	require.Equal(t, "$4\r\ndone\r\n", c[2].Raw())
-	servertest.Until(t, "the key is free", 9*time.Second, func() bool {
-		return strings.TrimSpace(c[1].Do("ADDJOB", "q", "b", "1000", "UNIQUE", "k")) != id
+	servertest.Until(t, "the key is free", waitTimeout, func() bool {
+		return strings.TrimSpace(c[1].Do("ADDJOB", "q", "b", "0", "UNIQUE", "k")) != id
 	})
 }
 

@@ -41,7 +41,8 @@ func scanAll(t testing.TB, c *servertest.Client, command string, more ...string)
 		reply := whole(t, c, slices.Concat(strings.Fields(command), more, []string{cursor})...)
 		page, ok := reply.([]any)
 		require.True(t, ok, "%s: %v", command, reply)
-		if cursor, all = page[0].(string), append(all, page[1].([]any)...); cursor == "0" {
+		cursor, all = page[0].(string), append(all, page[1].([]any)...)
+		if cursor == "0" {
 			return all
 		}
 	}

@@ -9,13 +9,13 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/disqo/disqo/bench"
+	"github.com/disqo/disqo/server/tests/process"
 	"github.com/disqo/disqo/server/tests/servertest"
 )
 
 const (
-	waitTimeout = 20 * time.Second // for conditions that are true soon, on a busy machine
-	promptly    = 5 * time.Second  // for replies that must come at once, on a busy machine
+	waitTimeout = servertest.Timeout // for conditions that are true soon, on a busy machine
+	promptly    = 10 * time.Second   // for what must not wait for the default cluster-node-timeout or shutdown-timeout
 )
 
 // testCluster is a cluster with a connection to each node.
@@ -102,7 +102,7 @@ func decodeJobs(t testing.TB, raw string) (out []job) {
 // getOne fetches one job, which must come soon.
 func getOne(t testing.TB, c *servertest.Client, queue string) job {
 	t.Helper()
-	got := decodeJobs(t, c.Do("GETJOB", "TIMEOUT", "20000", "FROM", queue))
+	got := decodeJobs(t, c.Do("GETJOB", "TIMEOUT", "25000", "FROM", queue))
 	require.Len(t, got, 1)
 	return got[0]
 }
@@ -124,7 +124,7 @@ func startProcesses(t *testing.T, n int, directives ...string) []*servertest.Pro
 	var list []*servertest.Process
 	var addrs []string
 	for range n {
-		p := servertest.Exec(t, append([]string{"--port", strconv.Itoa(bench.FreePort())}, directives...)...)
+		p := servertest.Exec(t, append([]string{"--port", strconv.Itoa(process.FreePort())}, directives...)...)
 		list = append(list, p)
 		addrs = append(addrs, p.Addr)
 	}

@@ -13,7 +13,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/disqo/disqo/bench"
+	"github.com/disqo/disqo/server/tests/process"
 	"github.com/disqo/disqo/server/tests/servertest"
 )
 
@@ -131,7 +131,7 @@ func TestLimitsInTheConfiguration(t *testing.T) {
 	file, dir := filepath.Join(t.TempDir(), "disqo.conf"), t.TempDir()
 	write := func(text string) { require.NoError(t, os.WriteFile(file, []byte(text), 0o600)) }
 	write("queue \"api:*\" ACTIVE 1\nqueue old FAIR\n")
-	p, other := servertest.ExecFile(t, file, dir), servertest.Exec(t, "--port", strconv.Itoa(bench.FreePort()))
+	p, other := servertest.ExecFile(t, file, dir), servertest.Exec(t, "--port", strconv.Itoa(process.FreePort()))
 	servertest.JoinAt(t, p.Addr, other.Addr)
 	reload := func(text string) {
 		write(text)

@@ -3,11 +3,9 @@
 package clustered
 
 import (
-	"bufio"
 	"context"
 	"fmt"
 	"math/rand/v2"
-	"net"
 	"slices"
 	"strconv"
 	"strings"
@@ -17,7 +15,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/disqo/disqo/server/resp"
+	"github.com/disqo/disqo/server/resp/respconn"
 	"github.com/disqo/disqo/server/tests/servertest"
 )
 
@@ -99,38 +97,24 @@ type crew struct {
 	faults     []string
 }
 
-// workerLink is a connection that may break.
-type workerLink struct {
-	net.Conn
-	r *bufio.Reader
-}
-
-func (l workerLink) do(words ...string) (any, error) {
-	if err := l.SetDeadline(time.Now().Add(waitTimeout)); err != nil {
-		return nil, err
-	}
-	if _, err := l.Write(servertest.Command(words...)); err != nil {
-		return nil, err
-	}
-	v, err := resp.ReadReply(l.r, resp.DefaultReplyLimits())
-	return resp.Plain(v), err
-}
+// isConnected reports whether a command got a reply, which may be an error.
+func isConnected(_ any, err error) bool { return err == nil || respconn.IsErrorReply(err) }
 
 // work is a worker that starts again whenever it has died or lost its node.
 func (c *crew) work(ctx context.Context, addr string, held bool) {
 	again := time.NewTicker(10 * time.Millisecond)
 	defer again.Stop()
 	for ; ctx.Err() == nil; <-again.C {
-		if nc, err := net.DialTimeout("tcp", addr, waitTimeout); err == nil {
-			for l := (workerLink{nc, bufio.NewReader(nc)}); ctx.Err() == nil && c.workOnce(l, held); {
+		if l, err := respconn.Dial(ctx, addr, waitTimeout); err == nil {
+			for ctx.Err() == nil && c.workOnce(l, held) {
 			}
-			_ = nc.Close()
+			_ = l.Close()
 		}
 	}
 }
 
 // workOnce fetches some jobs and ends them. It reports whether the worker lives on.
-func (c *crew) workOnce(l workerLink, held bool) (alive bool) {
+func (c *crew) workOnce(l *respconn.Conn, held bool) (alive bool) {
 	words := strings.Fields("GETJOB TIMEOUT 100 COUNT 3 WITHTOKEN")
 	if held {
 		words = append(words, "HELD")
@@ -139,8 +123,8 @@ func (c *crew) workOnce(l workerLink, held bool) (alive bool) {
 	for _, i := range rand.Perm(len(limitedQueues))[:2] {
 		words = append(words, limitedQueues[i].name)
 	}
-	reply, err := l.do(words...)
-	if _, refused := reply.(servertest.Failure); err != nil || refused {
+	reply, err := l.Do(words...)
+	if err != nil {
 		return false
 	}
 	jobs, _ := reply.([]any)
@@ -173,8 +157,8 @@ func (c *crew) begin(queue, body string, token int64, held bool) delivery {
 }
 
 // end gives a job its fate, and reports whether the worker lives on.
-func (c *crew) end(l workerLink, d delivery, id string, held bool) (alive bool) {
-	_, err := l.do("WORKING", "D-00000000-000000000000000000000000-0000") // work that takes a round through the cluster
+func (c *crew) end(l *respconn.Conn, d delivery, id string, held bool) (alive bool) {
+	connected := isConnected(l.Do("WORKING", "D-00000000-000000000000000000000000-0000")) // work that takes a round through the cluster
 	command := map[fate][]string{acked: {"ACKJOB", id}, nacked: {"NACK", id, "FREE"}, backedOff: {"NACK", id}}[d.fate]
 	if command != nil || held { // with HELD, the lease ends with the connection
 		d.until = min(d.until, time.Now().UnixMilli())
@@ -185,10 +169,10 @@ func (c *crew) end(l workerLink, d delivery, id string, held bool) (alive bool) 
 		c.done[d.numberedJob] = true
 	}
 	c.mu.Unlock()
-	if err == nil && command != nil {
-		_, err = l.do(command...)
+	if connected && command != nil {
+		connected = isConnected(l.Do(command...))
 	}
-	return err == nil && d.fate != killed && d.fate != killedHeld
+	return connected && d.fate != killed && d.fate != killedHeld
 }
 
 func (c *crew) countDone() int {

@@ -43,6 +43,9 @@ func TestPushToAFullNode(t *testing.T) {
 		require.Contains(t, c.Do("LINSERT", "q", "AFTER", "a", "b"), "-OOM")
 		require.Equal(t, ":2\r\n", c.Do("LLEN", "q"))
 	}
+	s.eventually("a follower counts the refusals of the leader", func() bool {
+		return strings.HasPrefix(followers[1].Do("RPUSH", "q", "a"), "-OOM") && infoNumber(t, followers[1], "refusals_leader") > 0
+	})
 	require.Equal(t, "$1\r\na\r\n", followers[0].Do("RPOPLPUSH", "q", "working"))
 }
 

@@ -8,6 +8,8 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/disqo/disqo/server/tests/servertest"
 )
 
 // waitVoters waits until some nodes work, and have saved so many voters.
@@ -39,6 +41,34 @@ func TestForgettingMakesNoMajority(t *testing.T) {
 	requireReplies(t, s.c[0], "[list a]", "BLPOP list 10")
 }
 
+func TestRemovalsAtDifferentNodesKeepTheMajority(t *testing.T) {
+	t.Parallel()
+	s := cluster(t, 3, "--cluster-require-majority", "yes")
+	s.waitVoters(3, 0, 1, 2)
+	elsewhere := s.nodes[1].Broker.Node.Peers
+	elsewhere.AnnounceRemoval(s.ids[1])
+	require.Contains(t, s.c[0].Do("CLUSTER", "FORGET", s.ids[2]), "are being removed")
+	require.Contains(t, s.c[2].Do("CLUSTER", "RESET"), "are being removed")
+	requireReplies(t, s.c[0], "OK", "CLUSTER FORGET "+s.ids[1])
+	s.waitVoters(2, 0, 2)
+}
+
+func TestRecoveryKeepsListsInOrder(t *testing.T) {
+	t.Parallel()
+	s, proxies := proxiedCluster(t, 2, "--cluster-require-majority", "yes")
+	s.waitVoters(2, 0, 1)
+	leader := s.leader()
+	survivor := s.c[1-leader]
+	requireReplies(t, survivor, "3 2", "RPUSH list a b c", "ZADD set 2 y 1 x")
+	for _, reply := range do(t, survivor, "CLUSTER FORGET "+s.ids[leader], "CLUSTER RESET", "CLUSTER RECOVER") {
+		require.Contains(t, fmt.Sprint(reply), "majority")
+	}
+	isolate(proxies, leader, true)
+	s.eventually("the leader counts as lost", func() bool { return survivor.Do("CLUSTER", "RECOVER") == "+OK\r\n" })
+	requireReplies(t, survivor, "4 [a b c d] [x y]", "RPUSH list d", "LRANGE list 0 -1", "ZRANGE set 0 -1")
+	s.waitVoters(1, 1-leader)
+}
+
 func TestLeavingNodesStopVoting(t *testing.T) {
 	t.Parallel()
 	s := cluster(t, 3, "--cluster-require-majority", "yes")
@@ -62,4 +92,23 @@ func TestIsolatedLeaderConfirmsNothing(t *testing.T) {
 		require.Contains(t, fmt.Sprint(reply), "majority")
 	}
 	requireReplies(t, s.c[(leader+1)%3], "[list a]", "BLPOP list 20")
+}
+
+func TestRestartedSurvivorTakesOverItsCopies(t *testing.T) {
+	t.Parallel()
+	start := func(dir string) *servertest.Server {
+		return servertest.Start(t, "--dir", dir, "--appendonly", "yes", "--cluster-require-majority", "yes")
+	}
+	dir := t.TempDir()
+	nodes := []*servertest.Server{start(dir), start(t.TempDir())}
+	servertest.Join(t, nodes...)
+	s := connect(t, nodes)
+	s.waitVoters(2, 0, 1)
+	id := s.c[1].Job("q", "body")
+	for _, n := range nodes {
+		n.Stop(t)
+	}
+	survivor := start(dir).Dial(t)
+	s.eventually("the owner counts as lost", func() bool { return survivor.Do("CLUSTER", "RECOVER") == "+OK\r\n" })
+	require.Contains(t, survivor.Do("GETJOB", "TIMEOUT", "10000", "FROM", "q"), id)
 }

@@ -213,8 +213,8 @@ func TestKilledSoonAfterItWasMet(t *testing.T) {
 	<-time.After(2500 * time.Millisecond) // for 2 s after a node joins, gossip is more frequent
 	list[2] = restartProcess(t, list[2])
 	s = dialAll(t, list)
-	servertest.Until(t, "the node takes copies", 5*time.Second, func() bool {
-		return s.c[2].Linked(2) && s.c[0].Do("ADDJOB", "q", "b", "100", "REPLICATE", "3")[0] == '+'
+	servertest.Until(t, "the node takes copies", waitTimeout, func() bool {
+		return s.c[2].Linked(2) && s.c[0].Do("ADDJOB", "q", "b", "1000", "REPLICATE", "3")[0] == '+'
 	})
 }
 

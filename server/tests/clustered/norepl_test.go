@@ -46,11 +46,15 @@ func TestAddsThatEndEarly(t *testing.T) {
 			isolate(proxies, 2, true)
 			c := s.nodes[0].Dial(t)
 			c.Send(string(servertest.Command(append([]string{"ADDJOB", "q", "b", "0", "REPLICATE", "3"}, test.options...)...)))
-			id := s.waitingJob(0)
-			s.eventually("a copy", func() bool { return s.state(1, id) == "active" })
+			var id string
+			if name != "expired" { // that job may be gone before the test sees it
+				id = s.waitingJob(0)
+				s.eventually("a copy", func() bool { return s.state(1, id) == "active" })
+			}
 			command := make([]string, len(test.end))
 			for i, word := range test.end {
-				if command[i] = word; word == "ID" {
+				command[i] = word
+				if word == "ID" {
 					command[i] = id
 				}
 			}

@@ -3,6 +3,7 @@
 package clustered
 
 import (
+	"fmt"
 	"strings"
 	"testing"
 
@@ -31,4 +32,20 @@ func TestFailedJobsOpenTheBreaker(t *testing.T) {
 		require.Regexp(t, `(?s)reason\s+\$515.*outcome\s+\$6\s+failed.*result\s+\$-1`, c.Do("SHOW", id, "FULL", "CLUSTER"))
 	}
 	require.Regexp(t, `waits-for\s+\$7\s+breaker`, s.c[0].Do("QSTAT", "q", "FULL"))
+}
+
+// The leader serves the queue with a limit, so followers forward that GETJOB.
+func TestGetJobWithCrashes(t *testing.T) {
+	t.Parallel()
+	s := cluster(t, 3)
+	requireReplies(t, s.c[0], "OK", "QSET q ACTIVE 1")
+	for _, c := range s.c {
+		s.eventually("the node has the settings", func() bool { return strings.Contains(c.Do("QGET", "q"), "active") })
+	}
+	s.c[0].Job("q", "body")
+	for crashes, c := range s.c {
+		reply := c.Do("GETJOB", "WITHCRASHES", "WITHTRIES", "HELD", "FROM", "q")
+		require.Contains(t, reply, fmt.Sprintf("tries\r\n:0\r\n$7\r\ncrashes\r\n:%d\r\n", crashes))
+		require.NoError(t, c.Conn.Close())
+	}
 }

@@ -80,7 +80,7 @@ func TestCommandIsSplit(t *testing.T) {
 	requireReplies(t, s.c[1], "1499", "ACKJOB "+all)
 }
 
-// The owner's error reaches the client, and its memory counts, not that of the client's node.
+// The owner's error reaches the client. Commands that add nothing work without memory.
 func TestErrorsOfTheOwner(t *testing.T) {
 	t.Parallel()
 	s := cluster(t, 2)
@@ -92,7 +92,8 @@ func TestErrorsOfTheOwner(t *testing.T) {
 	requireReplies(t, s.c[0], "OK", "CONFIG SET maxmemory 1")
 	s.fetch(0, "q")
 	requireReplies(t, s.c[1], "1 1", "NACK "+id, "BURY "+id)
-	require.Contains(t, s.c[1].Do("KICKJOB", id), "-OOM ")
+	requireReplies(t, s.c[1], "1 1", "KICKJOB "+id, "BURY "+id)
+	requireReplies(t, s.c[0], "1", "KICK q")
 }
 
 func TestLimitedUserAtANodeWithoutACopy(t *testing.T) {

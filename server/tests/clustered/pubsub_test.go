@@ -7,7 +7,6 @@ import (
 	"strconv"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/stretchr/testify/require"
 
@@ -87,18 +86,15 @@ func TestPublishCountsTheSubscribersOfAllNodes(t *testing.T) {
 // A RESP3 client gets messages while its ADDJOB waits for copies. They do not damage the reply to EXEC.
 func TestMessagesArriveDuringAddJob(t *testing.T) {
 	t.Parallel()
-	const oneWay = 300 * time.Millisecond
 	s, proxies := proxiedCluster(t, 2)
 	c := subscribe(t, s.nodes[0], "news")
-	for _, p := range proxies {
-		p.slow(oneWay)
-	}
 	add := string(servertest.Command("ADDJOB", "q", "b", "0", "REPLICATE", "2"))
 	for _, exec := range []bool{false, true} {
 		commands := add + add
 		if exec {
 			commands = string(servertest.Command("MULTI")) + commands + string(servertest.Command("EXEC"))
 		}
+		isolate(proxies, 1, true)
 		c.Send(commands)
 		if exec {
 			for _, want := range []string{"+OK\r\n", "+QUEUED\r\n", "+QUEUED\r\n"} {
@@ -110,7 +106,11 @@ func TestMessagesArriveDuringAddJob(t *testing.T) {
 			require.Equal(t, ":1\r\n", s.c[0].Do("PUBLISH", "news", strconv.Itoa(i)))
 		}
 		var replies []string
-		for range 3 {
+		for !exec && len(replies) < 3 {
+			replies = append(replies, c.Raw())
+		}
+		isolate(proxies, 1, false)
+		for len(replies) < 3 {
 			replies = append(replies, c.Raw())
 		}
 		messages := []string{message("news", "0"), message("news", "1"), message("news", "2")}

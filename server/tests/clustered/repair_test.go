@@ -3,6 +3,7 @@
 package clustered
 
 import (
+	"slices"
 	"testing"
 	"time"
 
@@ -37,10 +38,19 @@ func TestNewNodeReplacesALostOne(t *testing.T) {
 	list[2].Kill(t)
 	s.eventually("the jobs have too few copies", func() bool { return tooFewCopies(t, s.c[:2]...) == n })
 
+	for _, c := range s.c[:2] {
+		s.eventually("the node has failed", func() bool { return slices.ContainsFunc(c.Rows(), func(r servertest.Row) bool { return r.Is("fail") }) })
+	}
+	for _, c := range s.c[:2] {
+		configSet(t, c, "cluster-node-timeout", "15000") // from here on, no link may end because the machine is slow
+	}
 	list[2].Dir = t.TempDir()
-	list[2] = restartProcess(t, list[2], directives...)
+	list[2] = restartProcess(t, list[2])
 	s = dialAll(t, list)
 	s.c[2].Meet(s.c[0])
+	for _, c := range s.c {
+		s.eventually("the new node is linked", func() bool { return infoNumber(t, c, "cluster_linked_nodes") == 2 })
+	}
 	s.eventually("all jobs have their copies", func() bool { return tooFewCopies(t, s.c...) == 0 && infoNumber(t, s.c[2], "registered_jobs") == n })
 	for _, id := range ids {
 		require.Equal(t, 3, s.copies(id))

@@ -25,7 +25,7 @@ func TestRotationUnderLoad(t *testing.T) {
 		producer, consumer := n.Dial(t), n.Dial(t)
 		producers.Go(func() {
 			for k := 0; !done.Load(); k++ {
-				if reply := producer.Do("ADDJOB", "q", fmt.Sprintf("job %d of %d", k, i), "5000", "REPLICATE", "3"); reply[0] != '+' {
+				if reply := producer.Do("ADDJOB", "q", fmt.Sprintf("job %d of %d", k, i), "25000", "REPLICATE", "3"); reply[0] != '+' {
 					t.Errorf("ADDJOB: %s", reply)
 					return
 				}

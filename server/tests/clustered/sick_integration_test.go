@@ -158,7 +158,7 @@ func TestFirewallInOneDirection(t *testing.T) {
 			producer := s.nodes[2].Dial(t)
 			producer.Send(string(servertest.Command("ADDJOB", "q", "b", "0", "REPLICATE", "3")))
 			requireSick(t, s.c[2], name, "connect")
-			producer.Closed()
+			producer.ClosedOrRefused("-NOREPL") // if its peers count as failed before the node is sick
 			s.requireOthersGoOn()
 			block(proxies, false)
 			s.requireRecovery()

@@ -37,13 +37,13 @@ func TestStopHandsOver(t *testing.T) {
 					ids = append(ids, jobID(t, s.c[0].Raw()))
 				}
 			}
-			lone := s.c[0].Job("leased", "a", "REPLICATE", "1", "RETRY", "4")
+			lone := s.c[0].Job("leased", "a", "REPLICATE", "1", "RETRY", "300")
 			held := s.c[0].Job("leased", "b", "REPLICATE", "3", "RETRY", "4")
 			s.eventually("all copies exist", func() bool { return s.copies(held) >= 3 && s.copies(ids[0]) >= 3 && s.copies(ids[n-1]) >= 3 })
-			require.Len(t, decodeJobs(t, s.c[0].Do("GETJOB", "COUNT", "10", "FROM", "leased")), 2)
 			leased := time.Now()
+			require.Len(t, decodeJobs(t, s.c[0].Do("GETJOB", "COUNT", "10", "FROM", "leased")), 2)
 			s.stopNode(0)
-			require.Less(t, time.Since(leased), 3*time.Second, "the node must stop before the lease of four seconds ends")
+			require.Less(t, time.Since(leased), promptly, "the node must not wait for the end of a lease")
 			seen := map[string]bool{}
 			s.eventually("consumers at other nodes get all of them", func() bool {
 				for _, c := range s.c {

@@ -136,7 +136,8 @@ func checkSentinel(t *testing.T, f *cluster) {
 	require.NoError(t, c.RPush(ctx, "sentinel", "element").Err())
 	var id any
 	eventually(t, failTimeout, "the client uses the leader", func() string {
-		if id = c.Do(ctx, "CLUSTER", "MYID").Val(); id != field(c.ClusterInfo(ctx).Val(), "cluster_leader") {
+		id = c.Do(ctx, "CLUSTER", "MYID").Val()
+		if id != field(c.ClusterInfo(ctx).Val(), "cluster_leader") {
 			return fmt.Sprint("it uses ", id)
 		}
 		return ""

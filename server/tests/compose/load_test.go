@@ -14,7 +14,7 @@ import (
 
 	"github.com/redis/go-redis/v9"
 
-	"github.com/disqo/disqo/bench"
+	"github.com/disqo/disqo/bench/torture"
 )
 
 const (
@@ -32,7 +32,7 @@ const (
 
 // load has clients that add, fetch and acknowledge jobs at all nodes, and a checker that compares what they see.
 type load struct {
-	check   *bench.Checker
+	check   *torture.Checker
 	cluster *cluster
 	noRepl  atomic.Int64 // ADDJOBs that returned NOREPL
 	last    atomic.Int64 // when the last job was delivered, in Unix nanoseconds
@@ -42,7 +42,7 @@ type load struct {
 }
 
 func startLoad(ctx context.Context, f *cluster) *load {
-	l := &load{check: bench.NewChecker(), cluster: f}
+	l := &load{check: torture.NewChecker(), cluster: f}
 	l.last.Store(time.Now().UnixNano())
 	var produce, consume context.Context
 	produce, l.stopProducers = context.WithCancel(ctx)

@@ -41,7 +41,8 @@ func (u *unit) addHere(i int, queue, body string, ms int, options ...string) job
 func (u *unit) refresh(j *job) {
 	u.t.Helper()
 	j.holders = nil
-	if j.shown = u.show(j.at, j.id); j.shown != nil {
+	j.shown = u.show(j.at, j.id)
+	if j.shown != nil {
 		for _, id := range j.shown["nodes-delivered"].([]any) {
 			j.holders = append(j.holders, id.(string))
 		}

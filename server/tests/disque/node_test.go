@@ -3,32 +3,24 @@
 package disque
 
 import (
-	"bufio"
-	"errors"
+	"context"
 	"fmt"
 	"net"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"strconv"
 	"strings"
-	"sync/atomic"
 	"testing"
 	"time"
 
+	"github.com/disqo/disqo/server/resp/respconn"
+	"github.com/disqo/disqo/server/tests/process"
 	"github.com/disqo/disqo/server/tests/servertest"
 )
 
 const (
-	startTimeout = 30 * time.Second      // until a node replies to PING
-	startPoll    = 10 * time.Millisecond // between two attempts to reach a node that starts
-	startTries   = 20                    // how many ports are tried, because another program may take one first
-	dialTimeout  = 5 * time.Second       // to connect to a node on this machine
-
-	// The client ports are in this range, and the bus ports are 10,000 higher. The range is below the ports that the
-	// kernel gives out for port 0, and apart from the ports of Disque's own test suite (from 25000).
-	portFirst, portCount = 12000, 2900
-	busOffset            = 10000
+	startTimeout = 30 * time.Second // until a node replies to PING
+	startTries   = 20               // how many ports are tried, because another program may take one first
 )
 
 // otherServer returns the program to test instead of Disqo, or "".
@@ -50,8 +42,8 @@ type node struct {
 	port    int
 	starts  int // how often it was started
 
-	cmd    *exec.Cmd
-	exited chan struct{} // closed when the process has ended
+	proc   *process.Process // the latest process
+	killed bool
 }
 
 // newNode writes a configuration file, and starts a node on free ports.
@@ -62,9 +54,7 @@ func newNode(program, work, name string, directives ...string) (*node, error) {
 	}
 	var err error
 	for range startTries {
-		if n.port, err = freePort(); err != nil {
-			return nil, err
-		}
+		n.port = process.FreePort()
 		lines := append([]string{"port " + strconv.Itoa(n.port), "dir ./" + name, "logfile log.txt", "loglevel notice"}, directives...)
 		if err = os.WriteFile(filepath.Join(work, n.config()), []byte(strings.Join(lines, "\n")+"\n"), 0o644); err != nil {
 			return nil, err
@@ -82,12 +72,12 @@ func (n *node) config() string { return filepath.Join(n.name, "node.conf") }
 func (n *node) addr() string { return net.JoinHostPort("127.0.0.1", strconv.Itoa(n.port)) }
 
 // alive reports whether the process was started and not killed.
-func (n *node) alive() bool { return n.cmd != nil }
+func (n *node) alive() bool { return n.proc != nil && !n.killed }
 
 // crashed reports whether the process has ended without a kill.
 func (n *node) crashed() bool {
 	select {
-	case <-n.exited:
+	case <-n.proc.Exited():
 		return true
 	default:
 		return false
@@ -96,45 +86,24 @@ func (n *node) crashed() bool {
 
 // launch starts the process. It does not wait for it.
 func (n *node) launch() error {
-	out, err := os.OpenFile(filepath.Join(n.work, n.name, "out.txt"), os.O_CREATE|os.O_APPEND|os.O_WRONLY, 0o644)
+	p, err := process.Launch(context.Background(), process.Program{
+		Path: n.program, Args: []string{n.config()}, Dir: n.work, Addr: n.addr(), Serves: ping,
+	})
 	if err != nil {
 		return err
 	}
-	defer func() { _ = out.Close() }() // the process has its own copy
-	cmd, exited := exec.Command(n.program, n.config()), make(chan struct{})
-	cmd.Dir, cmd.Stdout, cmd.Stderr = n.work, out, out
-	if err := cmd.Start(); err != nil {
-		return err
-	}
-	n.cmd, n.exited = cmd, exited
+	n.proc, n.killed = p, false
 	n.starts++
-	go func() {
-		_ = cmd.Wait() // ready reports a process that ends too early
-		close(exited)
-	}()
 	return nil
 }
 
 // ready waits until the node replies to PING.
 func (n *node) ready() error {
-	tick := time.NewTicker(startPoll)
-	defer tick.Stop()
-	for end := time.Now().Add(startTimeout); ; {
-		err := n.ping()
-		if err == nil {
-			return nil
-		}
-		select {
-		case <-n.exited:
-			n.cmd = nil
-			return fmt.Errorf("%s has ended during its start:\n%s", n.name, n.log())
-		case <-tick.C:
-		}
-		if time.Now().After(end) {
-			n.kill()
-			return fmt.Errorf("%s is not ready after %s: %w\n%s", n.name, startTimeout, err, n.log())
-		}
+	if err := n.proc.WaitReady(context.Background(), startTimeout); err != nil {
+		n.killed = true
+		return fmt.Errorf("%s: %w\n%s", n.name, err, n.log())
 	}
+	return nil
 }
 
 // start starts the process and waits until it is ready.
@@ -150,25 +119,21 @@ func (n *node) kill() {
 	if !n.alive() {
 		return
 	}
-	_ = n.cmd.Process.Kill()
-	<-n.exited // SIGKILL always works
-	n.cmd = nil
+	n.proc.Kill()
+	n.killed = true
 }
 
 // ping sends an inline PING. It ends with the same unusual bytes as in Disque's own test suite.
-func (n *node) ping() error {
-	nc, err := net.DialTimeout("tcp", n.addr(), dialTimeout)
+func ping(ctx context.Context, addr string) error {
+	c, err := respconn.Dial(ctx, addr, process.AskTimeout)
 	if err != nil {
 		return err
 	}
-	defer func() { _ = nc.Close() }()
-	if err := nc.SetDeadline(time.Now().Add(dialTimeout)); err != nil {
+	defer c.Close()
+	if err := c.Send([]byte("PING\r\n\n"), time.Now().Add(c.Timeout)); err != nil {
 		return err
 	}
-	if _, err := nc.Write([]byte("PING\r\n\n")); err != nil {
-		return err
-	}
-	line, err := bufio.NewReader(nc).ReadString('\n')
+	line, err := c.Raw()
 	if err == nil && line != "+PONG\r\n" {
 		err = fmt.Errorf("the reply to PING is %q", line)
 	}
@@ -178,44 +143,7 @@ func (n *node) ping() error {
 // log returns the last lines that the node wrote to its log, stdout and stderr.
 func (n *node) log() string {
 	const kept = 2 << 10
-	var text strings.Builder
-	for _, file := range []string{"log.txt", "out.txt"} {
-		b, err := os.ReadFile(filepath.Join(n.work, n.name, file))
-		if err != nil || len(b) == 0 {
-			continue
-		}
-		fmt.Fprintf(&text, "--- %s/%s\n%s\n", n.name, file, b[max(0, len(b)-kept):])
-	}
-	return text.String()
-}
-
-// nextPort decides where the next search for a port starts.
-var nextPort atomic.Int64
-
-func init() { nextPort.Store(int64(os.Getpid()) * 37) }
-
-// freePort returns a client port whose bus port is free too, for TCP and UDP.
-func freePort() (int, error) {
-	for range portCount {
-		if port := portFirst + int(nextPort.Add(1)%portCount); free(port) {
-			return port, nil
-		}
-	}
-	return 0, errors.New("no free pair of ports")
-}
-
-func free(port int) bool {
-	for _, p := range []int{port, port + busOffset} {
-		l, err := net.Listen("tcp", ":"+strconv.Itoa(p))
-		if err != nil {
-			return false
-		}
-		_ = l.Close()
-	}
-	u, err := net.ListenPacket("udp", ":"+strconv.Itoa(port+busOffset))
-	if err != nil {
-		return false
-	}
-	_ = u.Close()
-	return true
+	tail := func(text string) string { return text[max(0, len(text)-kept):] }
+	file, _ := os.ReadFile(filepath.Join(n.work, n.name, "log.txt")) // missing if the node ended early
+	return fmt.Sprintf("--- %s/log.txt\n%s\n--- its output\n%s\n", n.name, tail(string(file)), tail(n.proc.Log()))
 }

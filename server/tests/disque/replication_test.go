@@ -79,7 +79,8 @@ func addUntilMemoryFull(u *unit, copies int) {
 			u.must(last, ok, "job %d not to be refused", added)
 			last.id = id
 		}
-		if u.refresh(&last); last.shown == nil {
+		u.refresh(&last)
+		if last.shown == nil {
 			break
 		}
 	}

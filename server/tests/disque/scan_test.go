@@ -118,7 +118,8 @@ func (u *unit) scan(i int, command string, options ...string) (found []any) {
 	for range limit {
 		reply := u.do(i, append([]string{command, cursor}, options...)...).([]any)
 		found = append(found, reply[1].([]any)...)
-		if cursor = reply[0].(string); cursor == "0" {
+		cursor = reply[0].(string)
+		if cursor == "0" {
 			return found
 		}
 	}

@@ -3,7 +3,7 @@
 package durable
 
 import (
-	"bufio"
+	"context"
 	"fmt"
 	"net"
 	"os"
@@ -14,17 +14,17 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
-	"time"
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/disqo/disqo/server/resp/respconn"
 	"github.com/disqo/disqo/server/tests/servertest"
 )
 
 // backupGuide runs the commands of docs/operate/backup.md in temporary directories.
 type backupGuide struct {
-	backUp, restore string // the page's two blocks
-	disk, bin       string
+	backUp, merge, restore string // the page's blocks about snapshots
+	disk, bin              string
 }
 
 func readBackupGuide(t *testing.T) backupGuide {
@@ -32,9 +32,10 @@ func readBackupGuide(t *testing.T) backupGuide {
 	servertest.Need(t, "redis-cli")
 	page, err := os.ReadFile("../../../docs/operate/backup.md")
 	require.NoError(t, err)
-	blocks := regexp.MustCompile("(?ms)^```console\n(.*?)^```$").FindAllStringSubmatch(string(page), -1)
-	require.Len(t, blocks, 2)
-	g := backupGuide{backUp: blocks[0][1], restore: blocks[1][1], disk: t.TempDir(), bin: t.TempDir()}
+	_, snapshots, _ := strings.Cut(string(page), "\n## Snapshots")
+	blocks := regexp.MustCompile("(?ms)^```console\n(.*?)^```$").FindAllStringSubmatch(snapshots, -1)
+	require.Len(t, blocks, 3)
+	g := backupGuide{backUp: blocks[0][1], merge: blocks[1][1], restore: blocks[2][1], disk: t.TempDir(), bin: t.TempDir()}
 	servertest.Build(t, "../../..", g.bin, "./cmd/disqo-check-aof")
 	return g
 }
@@ -45,6 +46,7 @@ func (g backupGuide) run(t *testing.T, block, dir, addr string) string {
 	_, port, err := net.SplitHostPort(addr)
 	require.NoError(t, err)
 	script := strings.NewReplacer("redis-cli -p 7711", "redis-cli -e -p "+port, "/var/lib/disqo", dir,
+		"disqo import", servertest.Binary(t)+" import", "127.0.0.1:7711", addr,
 		"/mnt/backups", g.disk, "$(hostname)", filepath.Base(dir)).Replace(block)
 	cmd := exec.CommandContext(t.Context(), "sh", "-ec", script)
 	cmd.Env = append(os.Environ(), "PATH="+g.bin+":"+os.Getenv("PATH"))
@@ -70,7 +72,8 @@ func TestBackupAsDocumented(t *testing.T) {
 	require.Equal(t, "queued", show(t, c, id, "state"))
 }
 
-// The guide's commands undo a purge in a cluster of five, where each job is on only three nodes.
+// The guide's commands undo a purge in a cluster of five, where each job is on only three nodes: first while it
+// runs, and then by a restart.
 func TestClusterBackupAsDocumented(t *testing.T) {
 	t.Parallel()
 	guide := readBackupGuide(t)
@@ -95,10 +98,16 @@ func TestClusterBackupAsDocumented(t *testing.T) {
 	for i, p := range nodes {
 		guide.run(t, guide.backUp, dirs[i], p.Addr)
 	}
-	clients[0].Do("QPURGE", "q", "bcast")
-	for _, c := range clients {
-		eventually(t, "the jobs are purged", func() bool { return info(c, "registered_jobs") == "0" })
+	purge := func() {
+		clients[0].Do("QPURGE", "q", "bcast")
+		for _, c := range clients {
+			eventually(t, "the jobs are purged", func() bool { return info(c, "registered_jobs") == "0" })
+		}
 	}
+	purge()
+	guide.run(t, guide.merge, dirs[0], nodes[0].Addr)
+	eventually(t, "all jobs are imported", func() bool { return clients[0].Do("QLEN", "q", "CLUSTER") == ":100\r\n" })
+	purge()
 	for _, p := range nodes {
 		require.Zero(t, p.Terminate(t))
 	}
@@ -133,20 +142,17 @@ type backupLoad struct {
 
 // run is one client.
 func (l *backupLoad) run(addr string) error {
-	c, err := net.Dial("tcp", addr)
+	c, err := respconn.Dial(context.Background(), addr, waitTimeout)
 	if err != nil {
 		return err
 	}
 	defer func() { _ = c.Close() }()
-	r := bufio.NewReader(c)
 	do := func(words ...string) (string, error) {
-		if _, err := c.Write(servertest.Command(words...)); err != nil {
+		c.Append(words...)
+		if err := c.Flush(); err != nil {
 			return "", err
 		}
-		if err := c.SetReadDeadline(time.Now().Add(waitTimeout)); err != nil {
-			return "", err
-		}
-		line, err := r.ReadString('\n')
+		line, err := c.Raw()
 		return strings.TrimSpace(line), err
 	}
 	body := strings.Repeat("x", 1000)

@@ -27,7 +27,7 @@ func TestFailedWriteEndsTheProcess(t *testing.T) {
 	c.Send(string(servertest.Command("ADDJOB", "q", "three", "0")))
 	c.Closed()
 	require.Equal(t, 2, p.ExitCode(t))
-	require.Less(t, time.Since(began), 5*time.Second)
+	require.Less(t, time.Since(began), 10*time.Second, "it must not wait for shutdown-timeout")
 	require.Regexp(t, `the append-only file failed.*0000000001\.aof.*file too large`, p.Log())
 	c = startWithLog(t, dir, "always").Dial(t)
 	for _, id := range ids {

@@ -3,6 +3,7 @@
 package durable
 
 import (
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -23,16 +24,24 @@ func TestRestartKeepsClocks(t *testing.T) {
 	require.Equal(t, "delivered", get(c, "q"))
 	c.Job("d", "delayed", "DELAY", "4")
 	c.Job("x", "gone", "TTL", "1", "RETRY", "1")
+	long := []string{c.Job("long", "delivered", "RETRY", "300"), c.Job("long", "delayed", "DELAY", "300")}
+	require.Equal(t, "delivered", get(c, "long"))
 	c.Job("sync", "")
+	added := time.Now()
 	p.Kill(t)
+	eventually(t, "time passes", func() bool { return time.Since(added) > 2*time.Second })
 
 	c = startWithLog(t, dir, "always").Dial(t)
-	require.Equal(t, "", get(c, "q"), "a consumer has the job")
+	restarted := time.Since(added)
+	for _, id := range long {
+		job := servertest.Decode(t, c.Do("SHOW", id)).([]any)
+		left := job[slices.Index(job, any("next-requeue-within"))+1].(int64)
+		require.Positive(t, left)
+		require.Less(t, left, (301*time.Second - restarted).Milliseconds(), "the time must not start again")
+	}
 	for _, q := range []string{"q", "d"} {
 		eventually(t, q, func() bool { return get(c, q) != "" })
-		took := time.Since(started)
-		require.Greater(t, took, 3900*time.Millisecond)
-		require.Less(t, took, 10*time.Second, "the time must not start again")
+		require.Greater(t, time.Since(started), 3900*time.Millisecond)
 	}
 	require.Equal(t, "", get(c, "x"))
 }
@@ -47,7 +56,7 @@ func TestShutdownDelay(t *testing.T) {
 	begun := time.Now()
 	ended := make(chan int, 1)
 	go func() { ended <- p.Terminate(t) }()
-	servertest.Until(t, "the broker has got the signal", 10*time.Second, func() bool { return strings.Contains(p.Log(), "told to stop") })
+	servertest.Until(t, "the broker has got the signal", servertest.Timeout, func() bool { return strings.Contains(p.Log(), "told to stop") })
 	late := p.Dial(t)
 	id := late.Job("q", "x")
 	require.Contains(t, late.Do("GETJOB", "FROM", "q"), id)

@@ -1,9 +1,8 @@
 package linear
 
 import (
-	"bufio"
+	"context"
 	"fmt"
-	"net"
 	"slices"
 	"strconv"
 	"time"
@@ -11,6 +10,7 @@ import (
 	"github.com/anishathalye/porcupine"
 
 	"github.com/disqo/disqo/server/resp"
+	"github.com/disqo/disqo/server/resp/respconn"
 	"github.com/disqo/disqo/server/tests/servertest"
 )
 
@@ -23,9 +23,8 @@ type recorder struct {
 }
 
 type conn struct {
-	net.Conn
-	replies *bufio.Reader
-	db      int
+	*respconn.Conn
+	db int
 }
 
 // run makes the calls of one history.
@@ -57,11 +56,11 @@ func (r *recorder) visitNode(node *servertest.Server) error {
 }
 
 func dial(addr, protocol string) (*conn, error) {
-	nc, err := net.DialTimeout("tcp", addr, time.Minute)
+	nc, err := respconn.Dial(context.Background(), addr, time.Minute)
 	if err != nil {
 		return nil, err
 	}
-	c := &conn{Conn: nc, replies: bufio.NewReader(nc)}
+	c := &conn{Conn: nc}
 	if err = c.send([][]string{{"HELLO", protocol}}); err == nil {
 		_, err = c.lastReply(1)
 	}
@@ -106,21 +105,16 @@ func (c *conn) encode(in call) [][]string {
 }
 
 func (c *conn) send(commands [][]string) error {
-	var request []byte
 	for _, command := range commands {
-		request = resp.AppendCommand(request, command...)
+		c.Append(command...)
 	}
-	if err := c.SetDeadline(time.Now().Add(time.Minute)); err != nil {
-		return err
-	}
-	_, err := c.Write(request)
-	return err
+	return c.Flush()
 }
 
 // lastReply reads n replies and returns the last one.
 func (c *conn) lastReply(n int) (reply any, err error) {
 	for ; n > 0 && err == nil; n-- {
-		reply, err = resp.ReadReply(c.replies, resp.DefaultReplyLimits())
+		reply, err = c.Value()
 	}
 	return resp.Plain(reply), err
 }

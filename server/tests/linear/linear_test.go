@@ -57,7 +57,7 @@ func check(t *testing.T, nodes *servertest.Nodes, runs int) {
 // outwaitsLeader reports whether a blocking command may have timed out without an answer of the leader, as on a slow machine.
 func outwaitsLeader(op porcupine.Operation) bool {
 	c := op.Input.(call)
-	return !c.multi && c.commands[0][0][0] == 'B' && op.Output == nil && time.Duration(op.Return-op.Call) >= servertest.LeaderPatience
+	return !c.multi && c.commands[0][0][0] == 'B' && op.Output == nil && time.Duration(op.Return-op.Call) >= servertest.MinLeaderWait
 }
 
 // record runs the clients, beginning without lists, and returns their calls.
@@ -97,7 +97,8 @@ func explain(history []porcupine.Operation) string {
 	fmt.Fprintf(&b, "%d of %d calls have a valid order; the last of them:\n", len(longest), len(history))
 	reached := model.Init()
 	for i, id := range longest {
-		if _, reached = model.Step(reached, history[id].Input, history[id].Output); i >= len(longest)-30 {
+		_, reached = model.Step(reached, history[id].Input, history[id].Output)
+		if i >= len(longest)-30 {
 			show(history[id])
 		}
 	}

@@ -15,7 +15,8 @@ type lists map[string][]string
 func (l lists) equal(other lists) bool { return maps.EqualFunc(l, other, slices.Equal) }
 
 func (l lists) set(name string, elements []string) {
-	if l[name] = elements; len(elements) == 0 {
+	l[name] = elements
+	if len(elements) == 0 {
 		delete(l, name)
 	}
 }
@@ -53,7 +54,8 @@ func (l lists) between(name, start, stop string) []string {
 	if last < 0 {
 		last += len(all)
 	}
-	if last = min(last, len(all)-1); first > last {
+	last = min(last, len(all)-1)
+	if first > last {
 		return nil
 	}
 	return all[first : last+1]
@@ -71,7 +73,8 @@ func (l lists) move(from, to string, fromLeft, toLeft bool) any {
 // popFirst takes elements of the first list that has some.
 func (l lists) popFirst(names []string, left bool, count int) (name string, taken []any) {
 	for _, name := range names {
-		if taken = l.pop(name, left, count); taken != nil {
+		taken = l.pop(name, left, count)
+		if taken != nil {
 			return name, taken
 		}
 	}

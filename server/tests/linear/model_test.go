@@ -185,7 +185,8 @@ func (db database) rename(from, to string, onlyNew bool) (reply any, touched []s
 	elements, at := db.lists[from], db.expires[from]
 	db.remove(from)
 	db.remove(to)
-	if db.lists[to] = elements; at != 0 {
+	db.lists[to] = elements
+	if at != 0 {
 		db.expires[to] = at
 	}
 	if onlyNew {
@@ -200,7 +201,8 @@ func (db database) expire(name string, at int, condition string) (reply any, tou
 	if db.lists[name] == nil || refused[condition] {
 		return int64(0), nil
 	}
-	if db.expires[name] = at; at == 1 {
+	db.expires[name] = at
+	if at == 1 {
 		db.remove(name)
 	}
 	return int64(1), []string{name}

@@ -12,7 +12,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/disqo/disqo/bench"
+	"github.com/disqo/disqo/server/tests/process"
 	"github.com/disqo/disqo/server/tests/servertest"
 )
 
@@ -20,8 +20,8 @@ import (
 // connections over three. Each takes the port as its argument.
 func TestPrograms(t *testing.T) {
 	t.Parallel()
-	redis := strconv.Itoa(bench.FreePort())
-	runRedis(t, "-p", redis, "--bind", "127.0.0.1", "--port", redis)
+	redis := strconv.Itoa(process.FreePort())
+	runRedis(t, "127.0.0.1:"+redis, "--bind", "127.0.0.1", "--port", redis)
 	_, single, err := net.SplitHostPort(servertest.Start(t).Addr)
 	require.NoError(t, err)
 	proxy := startProxy(t, servertest.StartNodes(t, 3).Addrs())

@@ -5,15 +5,12 @@ package redis
 import (
 	"bytes"
 	"flag"
-	"os/exec"
 	"path/filepath"
 	"slices"
 	"strconv"
 	"strings"
 	"testing"
 	"time"
-
-	"github.com/stretchr/testify/require"
 
 	"github.com/disqo/disqo/server/tests/servertest"
 )
@@ -27,21 +24,14 @@ var (
 func startRedis(t *testing.T) string {
 	t.Helper()
 	path := filepath.Join(t.TempDir(), "socket")
-	runRedis(t, "-s", path, "--port", "0", "--unixsocket", path, "--hz", "500") // Redis ends a wait only at its next tick
+	runRedis(t, path, "--port", "0", "--unixsocket", path, "--hz", "500") // Redis ends a wait only at its next tick
 	return path
 }
 
-// runRedis starts a redis-server with these options, and waits until redis-cli reaches it with the option how and its
-// value at.
-func runRedis(t *testing.T, how, at string, options ...string) {
+// runRedis starts a redis-server with these options, and waits until it listens at addr.
+func runRedis(t *testing.T, addr string, options ...string) {
 	t.Helper()
-	cmd := exec.Command(servertest.Need(t, "redis-server"), append(options, "--save", "", "--dir", t.TempDir())...)
-	require.NoError(t, cmd.Start())
-	t.Cleanup(func() {
-		_ = cmd.Process.Kill()
-		_ = cmd.Wait()
-	})
-	servertest.Until(t, "redis-server listens", 10*time.Second, func() bool { return exec.Command("redis-cli", how, at, "ping").Run() == nil })
+	servertest.ExecOther(t, addr, servertest.Need(t, "redis-server"), append(options, "--save", "", "--dir", t.TempDir())...)
 }
 
 func onOneAndThree(t *testing.T, test func(*testing.T, *servertest.Nodes)) {
@@ -117,7 +107,7 @@ func compare(t *testing.T, both pair, p *program, from int) (inStep bool) {
 	for k, c := range p.done[from:] {
 		want, got := normal(c, both.redis.Raw()), normal(c, both.disqo.Raw())
 		timedOut := c[0][0] == 'B' && slices.Contains([]string{"*-1\r\n", "_\r\n"}, got)
-		if inStep && want != got && timedOut && time.Since(began) >= servertest.LeaderPatience {
+		if inStep && want != got && timedOut && time.Since(began) >= servertest.MinLeaderWait {
 			t.Logf("seed %d: %q has timed out for lack of a leader", p.seed, c)
 			inStep = false
 		}

@@ -85,7 +85,8 @@ func (p *program) setRange(set string) {
 		words = []string{p.of([]string{"ZRANGE", "ZRANGEBYSCORE", "ZREVRANGEBYSCORE"}), set, p.bound(), p.bound()}
 	}
 	if words[0] == "ZRANGE" {
-		if words = append(words, p.words("", "REV")...); byScore {
+		words = append(words, p.words("", "REV")...)
+		if byScore {
 			words = append(words, "BYSCORE")
 		}
 	}
@@ -139,7 +140,8 @@ func scanSet(t *testing.T, c *servertest.Client, set string) map[any]any {
 		for entry := range slices.Chunk(page[1].([]any), 2) {
 			found[entry[0]] = entry[1]
 		}
-		if cursor = page[0].(string); cursor == "0" {
+		cursor = page[0].(string)
+		if cursor == "0" {
 			return found
 		}
 	}

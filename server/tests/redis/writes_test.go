@@ -12,15 +12,15 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/disqo/disqo/bench"
+	"github.com/disqo/disqo/server/tests/process"
 	"github.com/disqo/disqo/server/tests/servertest"
 )
 
 // Of the commands of Redis that Disqo lacks, exactly the writes and scripts get FAILED.
 func TestCodesOfMissingCommands(t *testing.T) {
 	t.Parallel()
-	port := strconv.Itoa(bench.FreePort())
-	runRedis(t, "-p", port, "--bind", "127.0.0.1", "--port", port)
+	port := strconv.Itoa(process.FreePort())
+	runRedis(t, "127.0.0.1:"+port, "--bind", "127.0.0.1", "--port", port)
 	redis, c := servertest.Dial(t, "127.0.0.1:"+port), servertest.Start(t).Dial(t)
 	writes := []any{"spublish", "script", "function", "xgroup"} // the last three have their categories in subcommands
 	for _, category := range []string{"write", "scripting"} {
@@ -32,7 +32,8 @@ func TestCodesOfMissingCommands(t *testing.T) {
 			continue
 		}
 		code := "-ERR"
-		if missing++; slices.Contains(writes, name) {
+		missing++
+		if slices.Contains(writes, name) {
 			code = "-FAILED"
 		}
 		servertest.Replied(t, code+" unknown command...", c.Do(name.(string)))

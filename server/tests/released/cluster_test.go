@@ -11,7 +11,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/disqo/disqo/bench"
+	"github.com/disqo/disqo/server/tests/process"
 	"github.com/disqo/disqo/server/tests/servertest"
 )
 
@@ -31,7 +31,7 @@ var (
 
 // node is a broker that keeps its directory and its address when its program changes.
 type node struct {
-	*bench.Process
+	*process.Process
 	program string
 	dir     string
 	args    []string
@@ -40,9 +40,9 @@ type node struct {
 func startNode(t *testing.T, program string, directives []string) *node {
 	t.Helper()
 	n := &node{dir: t.TempDir()}
-	n.args = append(bench.Flags("127.0.0.1", bench.FreePort(), n.dir, "--http-port", "0"), directives...)
+	n.args = append(process.Flags("127.0.0.1", process.FreePort(), n.dir, "--http-port", "0"), directives...)
 	if i := slices.Index(n.args, "--beanstalk-port"); i >= 0 {
-		n.args[i+1] = strconv.Itoa(bench.FreePort())
+		n.args[i+1] = strconv.Itoa(process.FreePort())
 	}
 	n.start(t, program)
 	return n
@@ -51,7 +51,7 @@ func startNode(t *testing.T, program string, directives []string) *node {
 // start starts the node and waits until it has loaded its log.
 func (n *node) start(t *testing.T, program string) {
 	t.Helper()
-	p, err := bench.StartProcess(t.Context(), bench.Program{Path: program, Dir: n.dir, Args: n.args})
+	p, err := process.Start(t.Context(), process.Program{Path: program, Dir: n.dir, Args: n.args})
 	require.NoError(t, err)
 	t.Cleanup(func() {
 		p.Kill()

@@ -133,7 +133,8 @@ func routes(t *testing.T, p *servertest.Process, seen *facts) {
 	id, asked := "", map[string]int{}
 	for line := range strings.SplitSeq(strings.TrimSpace(requests), "\n") {
 		status, text := request(t, base, strings.ReplaceAll(line, "ID", id))
-		if asked[line]++; asked[line] > 1 {
+		asked[line]++
+		if asked[line] > 1 {
 			line += fmt.Sprintf(" (%d)", asked[line])
 		}
 		seen.note(fmt.Sprint(status), line, "status")

@@ -14,7 +14,6 @@ import (
 	"strings"
 	"syscall"
 	"testing"
-	"time"
 
 	"github.com/stretchr/testify/require"
 
@@ -110,7 +109,7 @@ func programs(t *testing.T, broker *servertest.Process, seen *facts) {
 	waiting := p.Dial(t)
 	waiting.Send("GETJOB FROM mail\r\n")
 	c := p.Dial(t)
-	servertest.Until(t, "a client is blocked", 10*time.Second, func() bool { return c.Info("clients", "blocked_clients") == "1" })
+	servertest.Until(t, "a client is blocked", servertest.Timeout, func() bool { return c.Info("clients", "blocked_clients") == "1" })
 	c.Send("SHUTDOWN\r\n")
 	heard, err := io.ReadAll(waiting.Conn)
 	require.NoError(t, err)

@@ -280,7 +280,8 @@ func converse(t *testing.T, c *servertest.Client, script string, heard func(line
 		if line == "TIME" || line == "CLIENT ID" {
 			text = regexp.MustCompile(`\d+`).ReplaceAllString(text, "N")
 		}
-		if said[line]++; said[line] > 1 {
+		said[line]++
+		if said[line] > 1 {
 			line += fmt.Sprintf(" (%d)", said[line])
 		}
 		heard(line, text)

@@ -9,7 +9,7 @@ import (
 
 	"github.com/gomodule/redigo/redis"
 
-	"github.com/disqo/disqo/bench"
+	"github.com/disqo/disqo/bench/torture"
 )
 
 const (
@@ -77,7 +77,7 @@ type work func(context.Context, *upgradeClient)
 type load struct {
 	name                 string
 	queues               []string // no node may have a job of these when all are done
-	check                *bench.Checker
+	check                *torture.Checker
 	producers, consumers []work
 }
 
@@ -92,7 +92,7 @@ func paced(step work) work {
 
 // jobLoad uses what every release has.
 func jobLoad() *load {
-	l := &load{name: "jobs", queues: []string{"plain"}, check: bench.NewChecker()}
+	l := &load{name: "jobs", queues: []string{"plain"}, check: torture.NewChecker()}
 	for _, queue := range []string{"plain", "plain", "plain", onceQueue} {
 		l.producers = append(l.producers, paced(func(_ context.Context, c *upgradeClient) { l.produce(c, queue) }))
 		l.consumers = append(l.consumers, func(ctx context.Context, c *upgradeClient) { l.consume(ctx, c, "FROM", queue) })

@@ -9,7 +9,7 @@ import (
 
 	"github.com/gomodule/redigo/redis"
 
-	"github.com/disqo/disqo/bench"
+	"github.com/disqo/disqo/bench/torture"
 )
 
 const (
@@ -21,7 +21,7 @@ const (
 // listLoad pushes elements to one list, moves them to another one, and pops them there. Each of the three is done with
 // single commands and with MULTI.
 func listLoad() *load {
-	l := &load{name: "elements", queues: []string{inbox, outbox}, check: bench.NewChecker()}
+	l := &load{name: "elements", queues: []string{inbox, outbox}, check: torture.NewChecker()}
 	const wait = upgradeGetFor / 1000.0 // seconds
 	move := []any{"LMOVE", inbox, outbox, "LEFT", "RIGHT"}
 	l.producers = []work{paced(l.push), paced(l.pushInMulti), paced(l.push)}
@@ -89,7 +89,7 @@ func (c *upgradeClient) multi(commands ...[]any) ([]any, error) {
 
 // keyLoad adds jobs with keys, and acknowledges them with tokens.
 func keyLoad() *load {
-	l := &load{name: "jobs with keys", queues: []string{keyedQueue}, check: bench.NewChecker()}
+	l := &load{name: "jobs with keys", queues: []string{keyedQueue}, check: torture.NewChecker()}
 	consume := func(ctx context.Context, c *upgradeClient) { l.consume(ctx, c, "WITHTOKEN", "FROM", keyedQueue) }
 	l.producers = []work{paced(l.addTwice), paced(l.addTwice), paced(l.addTwice)}
 	l.consumers = []work{consume, consume, consume}

@@ -66,7 +66,8 @@ func likeJedis(t *testing.T, sentinels []string) push {
 			}
 			pooledTo = addr
 		}
-		if _, err = pooled.Do("RPUSH", list, element); pooled.Err() != nil {
+		_, err = pooled.Do("RPUSH", list, element)
+		if pooled.Err() != nil {
 			discard()
 		}
 		return err

@@ -48,9 +48,20 @@ func NewAuthority(t testing.TB) *Authority {
 // with its key. If the files exist, it replaces them.
 func (a *Authority) Issue(name string) (certFile, keyFile string) {
 	a.t.Helper()
+	return a.issue(name, "localhost", net.IPv4(127, 0, 0, 1))
+}
+
+// IssueForHost is like Issue, but the certificate is valid only for this host name, and for no IP address.
+func (a *Authority) IssueForHost(host string) (certFile, keyFile string) {
+	a.t.Helper()
+	return a.issue(host, host)
+}
+
+func (a *Authority) issue(name, host string, addresses ...net.IP) (certFile, keyFile string) {
+	a.t.Helper()
 	key := newKey(a.t)
 	template := template(name)
-	template.DNSNames, template.IPAddresses = []string{"localhost"}, []net.IP{net.IPv4(127, 0, 0, 1)}
+	template.DNSNames, template.IPAddresses = []string{host}, addresses
 	template.ExtKeyUsage = []x509.ExtKeyUsage{x509.ExtKeyUsageServerAuth, x509.ExtKeyUsageClientAuth}
 	der, err := x509.CreateCertificate(rand.Reader, template, a.cert, key.Public(), a.key)
 	require.NoError(a.t, err)

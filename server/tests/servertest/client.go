@@ -2,12 +2,11 @@ package servertest
 
 import (
 	"bufio"
-	"bytes"
+	"context"
 	"crypto/tls"
 	"errors"
 	"io"
 	"net"
-	"path/filepath"
 	"regexp"
 	"slices"
 	"strings"
@@ -17,30 +16,32 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/disqo/disqo/server/resp"
+	"github.com/disqo/disqo/server/resp/respconn"
 )
 
-// Patience is the most time that a test waits for anything. It ends tests that hang, and is no check of speed.
-const Patience = 30 * time.Second
+// Timeout is the most time that a test waits for anything. It ends tests that hang, and is no check of speed.
+const Timeout = 30 * time.Second
 
 // Client is a connection that sends and receives raw RESP. After an error, its methods fail the test, so call them only
 // in the test's goroutine. Any goroutine may use Conn.
 type Client struct {
 	t    testing.TB
 	Conn net.Conn
-	r    *bufio.Reader
+	resp *respconn.Conn
 }
 
 // Dial connects to a TCP address or to the path of a unix socket. The connection is closed when the test ends.
 func Dial(t testing.TB, addr string) *Client {
 	t.Helper()
-	network := "tcp"
-	if filepath.IsAbs(addr) {
-		network = "unix"
-	}
-	nc, err := net.DialTimeout(network, addr, Patience)
+	c, err := respconn.Dial(context.Background(), addr, Timeout) // the test's context has ended during its clean-up
 	require.NoError(t, err)
-	t.Cleanup(func() { _ = nc.Close() })
-	return &Client{t: t, Conn: nc, r: bufio.NewReaderSize(nc, 64<<10)}
+	return newClient(t, c)
+}
+
+func newClient(t testing.TB, c *respconn.Conn) *Client {
+	t.Cleanup(func() { _ = c.Close() })
+	c.In = bufio.NewReaderSize(c.Conn, 64<<10) // many tests read long pipelines
+	return &Client{t: t, Conn: c.Conn, resp: c}
 }
 
 // Command encodes a command.
@@ -49,7 +50,7 @@ func Command(args ...string) []byte { return resp.AppendCommand(nil, args...) }
 // Send sends these bytes.
 func (c *Client) Send(raw string) {
 	c.t.Helper()
-	require.NoError(c.t, c.Conn.SetWriteDeadline(time.Now().Add(Patience)))
+	require.NoError(c.t, c.Conn.SetWriteDeadline(time.Now().Add(Timeout)))
 	_, err := io.WriteString(c.Conn, raw)
 	require.NoError(c.t, err)
 }
@@ -57,9 +58,9 @@ func (c *Client) Send(raw string) {
 // Raw reads one reply and returns its bytes.
 func (c *Client) Raw() string {
 	c.t.Helper()
-	var b bytes.Buffer
-	require.NoError(c.t, c.read(&b))
-	return b.String()
+	reply, err := c.read()
+	require.NoError(c.t, err)
+	return reply
 }
 
 // Do sends a command and returns the bytes of its reply.
@@ -92,26 +93,24 @@ func Each[T any](c *Client, items []T, command func(T) []string) (replies []stri
 // Closed waits until the broker closes the connection. It fails the test if another reply comes first.
 func (c *Client) Closed() {
 	c.t.Helper()
-	var b bytes.Buffer
-	err := c.read(&b)
-	require.Error(c.t, err, "unexpected reply %q", b.String())
+	reply, err := c.read()
+	require.Error(c.t, err, "unexpected reply %q", reply)
 	require.NotErrorIs(c.t, err, errTimeout, "the connection is still open")
 }
 
 // ClosedOrRefused is like Closed, but also accepts an error reply that begins with prefix.
 func (c *Client) ClosedOrRefused(prefix string) {
 	c.t.Helper()
-	var b bytes.Buffer
-	err := c.read(&b)
+	reply, err := c.read()
 	require.NotErrorIs(c.t, err, errTimeout, "the connection is still open")
-	require.True(c.t, err != nil || bytes.HasPrefix(b.Bytes(), []byte(prefix)), "unexpected reply %q", b.String())
+	require.True(c.t, err != nil || strings.HasPrefix(reply, prefix), "unexpected reply %q", reply)
 }
 
 // Silent checks that no data arrives for this time. A longer time makes the check stricter.
 func (c *Client) Silent(d time.Duration) {
 	c.t.Helper()
 	require.NoError(c.t, c.Conn.SetReadDeadline(time.Now().Add(d)))
-	_, err := c.r.Peek(1)
+	_, err := c.resp.In.Peek(1)
 	var ne net.Error
 	require.True(c.t, errors.As(err, &ne) && ne.Timeout(), "expected silence, got %v", err)
 }
@@ -178,44 +177,23 @@ func (c *Client) Job(queue, body string, options ...string) string {
 
 var errTimeout = errors.New("no reply in time")
 
-// read appends the bytes of one reply to b.
-func (c *Client) read(b *bytes.Buffer) error {
-	if err := c.Conn.SetReadDeadline(time.Now().Add(Patience)); err != nil {
-		return err
+// read returns the bytes of one reply.
+func (c *Client) read() (string, error) {
+	if err := c.Conn.SetReadDeadline(time.Now().Add(Timeout)); err != nil {
+		return "", err
 	}
-	_, err := resp.ReadReply(recorder{c.r, b}, resp.DefaultReplyLimits())
+	reply, err := c.resp.Raw()
 	var ne net.Error
 	if errors.As(err, &ne) && ne.Timeout() {
-		return errTimeout
+		err = errTimeout
 	}
-	return err
-}
-
-// recorder reads from r and copies all bytes that it reads to b.
-type recorder struct {
-	r *bufio.Reader
-	b *bytes.Buffer
-}
-
-func (r recorder) Read(p []byte) (int, error) {
-	n, err := r.r.Read(p)
-	r.b.Write(p[:n])
-	return n, err
-}
-
-func (r recorder) ReadByte() (byte, error) {
-	c, err := r.r.ReadByte()
-	if err == nil {
-		r.b.WriteByte(c)
-	}
-	return c, err
+	return reply, err
 }
 
 // DialTLS is like Dial, but uses TLS.
 func DialTLS(t testing.TB, addr string, config *tls.Config) *Client {
 	t.Helper()
-	nc, err := tls.DialWithDialer(&net.Dialer{Timeout: Patience}, "tcp", addr, config)
+	nc, err := tls.DialWithDialer(&net.Dialer{Timeout: Timeout}, "tcp", addr, config)
 	require.NoError(t, err)
-	t.Cleanup(func() { _ = nc.Close() })
-	return &Client{t: t, Conn: nc, r: bufio.NewReaderSize(nc, 64<<10)}
+	return newClient(t, respconn.New(nc, Timeout))
 }

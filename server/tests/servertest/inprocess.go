@@ -59,7 +59,7 @@ func StartWith(t testing.TB, change func(*server.Options), directives ...string)
 			require.NoError(t, set.Update("shutdown-timeout", "0"))
 		}
 	})
-	Until(t, "the broker has loaded its log", Patience, func() bool { return !broker.Loading() })
+	Until(t, "the broker has loaded its log", Timeout, func() bool { return !broker.Loading() })
 	return s
 }
 

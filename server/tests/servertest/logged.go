@@ -7,7 +7,7 @@ import (
 	"github.com/disqo/disqo/server"
 )
 
-// StartLogged is Start for a test that reads the broker's log.
+// StartLogged starts a broker in this process, and records its log for the test.
 func StartLogged(t testing.TB, directives ...string) (*Server, *Log) {
 	t.Helper()
 	log := &Log{}

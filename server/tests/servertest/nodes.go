@@ -79,8 +79,8 @@ func (n *Nodes) Use(use func(*Server)) {
 	}
 }
 
-// LeaderPatience is how long a node waits for the leader at least. After that, a blocking pop may time out although its list has elements.
-const LeaderPatience = time.Second
+// MinLeaderWait is how long a node waits for the leader at least. After that, a blocking pop may time out although its list has elements.
+const MinLeaderWait = time.Second
 
 // restartsMin lets each node lead once, and one of them again after its restart.
 const restartsMin = 4

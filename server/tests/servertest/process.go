@@ -1,34 +1,23 @@
 package servertest
 
 import (
-	"bufio"
-	"fmt"
-	"io"
+	"context"
 	"os"
 	"os/exec"
-	"regexp"
-	"strconv"
-	"strings"
-	"sync"
 	"syscall"
 	"testing"
 	"time"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/disqo/disqo/server/tests/process"
 )
 
-// Process is a broker in its own process.
+// Process is a broker in its own process, which ends with the test.
 type Process struct {
-	Addr string // TCP address for clients, on 127.0.0.1
-	Dir  string
-	Cmd  *exec.Cmd
-
-	mu   sync.Mutex
-	log  strings.Builder
-	exit chan error
+	*process.Process
+	Dir string
 }
-
-var listening = regexp.MustCompile(`addresses=\[?\[?([0-9.]+:\d+)`)
 
 // Exec starts a broker process on a free port of 127.0.0.1 and waits until it serves clients. When the test ends, the
 // process is killed if it still runs.
@@ -53,13 +42,32 @@ func Launch(t testing.TB, dir string, directives ...string) *Process {
 
 func launch(t testing.TB, dir string, args ...string) *Process {
 	t.Helper()
-	p := &Process{Dir: dir, exit: make(chan error, 1)}
-	p.Cmd = exec.Command(Binary(t), args...)
-	stderr, err := p.Cmd.StderrPipe()
+	p := Spawn(t, process.Program{Path: Binary(t), Args: args, Start: func(cmd *exec.Cmd) error {
+		cmd.Stdout = nil // the log must be on standard error
+		return cmd.Start()
+	}})
+	p.Dir = dir
+	ctx, cancel := context.WithTimeout(context.Background(), Timeout)
+	defer cancel()
+	_ = p.WaitAddr(ctx) // the caller checks Addr
+	return p
+}
+
+// ExecOther starts any server, such as Redis, and waits until it accepts connections at addr.
+func ExecOther(t testing.TB, addr, path string, args ...string) {
+	t.Helper()
+	p := Spawn(t, process.Program{Path: path, Args: args, Addr: addr, Serves: process.Accepts})
+	require.NoError(t, p.WaitReady(t.Context(), time.Minute))
+}
+
+// Spawn starts a program and does not wait for it. When the test ends, the process is killed if it still runs. If the
+// test has failed, the log is printed.
+func Spawn(t testing.TB, prog process.Program) *Process {
+	t.Helper()
+	prog.WholeLog = true
+	started, err := process.Launch(context.Background(), prog) // clean-up functions may need it after the test's context ends
 	require.NoError(t, err)
-	require.NoError(t, p.Cmd.Start())
-	ready := make(chan string, 1)
-	go p.follow(stderr, ready)
+	p := &Process{Process: started, Dir: prog.Dir}
 	t.Cleanup(func() {
 		_ = p.Cmd.Process.Kill()
 		p.wait(t)
@@ -67,48 +75,14 @@ func launch(t testing.TB, dir string, args ...string) *Process {
 			t.Log(p.Log())
 		}
 	})
-	select {
-	case p.Addr = <-ready:
-	case <-time.After(Patience):
-	}
 	return p
 }
 
-// follow collects the log and sends the address to ready.
-func (p *Process) follow(stderr io.Reader, ready chan<- string) {
-	lines := bufio.NewScanner(stderr)
-	lines.Buffer(nil, 1<<20)
-	told := false
-	for lines.Scan() {
-		p.mu.Lock()
-		p.log.WriteString(lines.Text() + "\n")
-		p.mu.Unlock()
-		if m := listening.FindStringSubmatch(lines.Text()); m != nil && !told {
-			told = true
-			ready <- m[1]
-		}
-	}
-	if !told {
-		ready <- ""
-	}
-	p.exit <- p.Cmd.Wait()
-}
-
-// Log returns the log of the process.
-func (p *Process) Log() string {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	return p.log.String()
-}
-
-func (p *Process) wait(t testing.TB) error {
+func (p *Process) wait(t testing.TB) {
 	select {
-	case err := <-p.exit:
-		p.exit <- err
-		return err
-	case <-time.After(Patience):
+	case <-p.Exited():
+	case <-time.After(Timeout):
 		t.Error("the server process did not end")
-		return nil
 	}
 }
 
@@ -123,13 +97,13 @@ func (p *Process) Terminate(t testing.TB) int {
 func (p *Process) Kill(t testing.TB) {
 	t.Helper()
 	require.NoError(t, p.Cmd.Process.Kill())
-	_ = p.wait(t)
+	p.wait(t)
 }
 
 // ExitCode waits for the end of the process and returns its exit code.
 func (p *Process) ExitCode(t testing.TB) int {
 	t.Helper()
-	_ = p.wait(t)
+	p.wait(t)
 	return p.Cmd.ProcessState.ExitCode()
 }
 
@@ -139,11 +113,9 @@ func (p *Process) Alive() bool { return p.Cmd.Process.Signal(syscall.Signal(0)) 
 // Resident returns the resident memory of the process in bytes. It works only on Linux.
 func (p *Process) Resident(t testing.TB) int64 {
 	t.Helper()
-	text, err := os.ReadFile(fmt.Sprintf("/proc/%d/statm", p.Cmd.Process.Pid))
-	require.NoError(t, err)
-	pages, err := strconv.ParseInt(strings.Fields(string(text))[1], 10, 64)
-	require.NoError(t, err)
-	return pages * int64(os.Getpagesize())
+	size := p.Process.Resident()
+	require.NotZero(t, size, "the memory of the process is unknown")
+	return size
 }
 
 // Dial connects a client.
@@ -163,7 +135,7 @@ func ExecFile(t testing.TB, file, dir string) *Process {
 // base returns the first arguments of every broker. If the environment variable DISQO_TEST_POLICY is always, everysec
 // or no, the brokers keep a log with this policy. The arguments of a test can override this.
 func base(dir string) []string {
-	args := []string{"--bind", "127.0.0.1", "--port", "any", "--dir", dir}
+	args := process.Flags("127.0.0.1", 0, dir)
 	if policy := os.Getenv("DISQO_TEST_POLICY"); policy != "" {
 		args = append(args, "--appendonly", "yes", "--appendfsync", policy, "--aof-segment-size", "1mb")
 	}

@@ -72,6 +72,8 @@ func isForbidden(call *ast.CallExpr) bool {
 		return true
 	case "exec.Command":
 		return namesOtherProgram(call.Args[0])
+	case "servertest.ExecOther":
+		return namesOtherProgram(call.Args[2])
 	case "exec.CommandContext":
 		return namesOtherProgram(call.Args[1])
 	}

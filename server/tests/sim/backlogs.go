@@ -20,12 +20,13 @@ func (c *clients) monitor(p *proc, queue string) {
 	}
 	cn := p.connect()
 	cn.onReply = func(string) {
-		if s.checkUnmarked(queue); len(cn.replies) == 2 {
+		s.checkUnmarked(queue)
+		if len(cn.replies) == 2 {
 			cn.hangUp()
 		}
 	}
 	cn.send("LLEN "+queue, "LINDEX "+queue+" 3")
-	s.in(patience, cn.hangUp)
+	s.in(clientTimeout, cn.hangUp)
 }
 
 // checkUnmarked checks that no node takes a queue for a list.

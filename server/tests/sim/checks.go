@@ -39,7 +39,8 @@ func (s *sim) violates(check string, j *job, broken bool, excuses ...excuse) boo
 		return broken && (s.o.Check == "" || s.o.Check == check)
 	}
 	skips := count.Skipped[string(why)]
-	if skips.All++; broken {
+	skips.All++
+	if broken {
 		skips.Needed++
 	}
 	count.Skipped[string(why)] = skips

@@ -32,7 +32,8 @@ func (c *clients) read(p *proc, step *Step) {
 	jobs := 0
 	var dead []*job
 	p.node.Shards.ScanJobs(0, -1, nil, func(v *store.Job) bool {
-		if jobs++; v.State == store.Dead && v.Queue != faultyQueue && !ofListClient(v) {
+		jobs++
+		if v.State == store.Dead && v.Queue != faultyQueue && !ofListClient(v) {
 			dead = append(dead, c.find(v.ID))
 		}
 		return true

@@ -49,7 +49,8 @@ func (c *clients) getJob(p *proc, queues []string, count int, timeout int64) {
 	}
 	if draw(1)%2 == 0 {
 		words = append(words, "WITHTOKEN")
-		if w.held = draw(3)%2 == 0; w.held {
+		w.held = draw(3)%2 == 0
+		if w.held {
 			words = append(words, "HELD")
 		}
 	}
@@ -64,7 +65,8 @@ func (c *clients) getJob(p *proc, queues []string, count int, timeout int64) {
 		words, w.held = []string{[]string{"LPOP", "RPOP"}[draw(5)%2], queues[0], strconv.Itoa(count)}, false
 	}
 	w.ask(func(reply string) { c.receive(w, reply) }, words...)
-	if w.deaf = draw(6)%50 == 0; w.deaf { // the reply does not arrive, so the node must take the jobs back
+	w.deaf = draw(6)%50 == 0
+	if w.deaf { // the reply does not arrive, so the node must take the jobs back
 		s.in(int64(draw(7)%uint64(timeout+50)), w.hangUp)
 	}
 	s.in(timeout+consumerTime, func() { c.disconnect(w) })

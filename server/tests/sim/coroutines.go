@@ -56,7 +56,8 @@ func (p *proc) switchTo(c *coroutine) {
 	outer := all.current
 	all.current, c.done = c, nil
 	_, lives := c.resume()
-	switch all.current = outer; {
+	all.current = outer
+	switch {
 	case !lives: // the simulation has failed
 		panic(stop{})
 	case c.done == nil:

@@ -22,11 +22,13 @@ var leastMade = map[int][]string{
 		"silent consumer", "starved", "statistics", "transaction", "turns",
 	},
 	100: {
+		fairShareCheck, jobDefaultsCheck, progressCheck, silentNodeCheck,
 		"answered", "body", "burst", "database", "dead", "defaults", "died", "disagree", "each run", "held", "hidden", "leader stays",
 		"lease survives", "memory", "merge", "old queue", "one leader", "one queue", "pause", "popped", "promise", "purged", "quota",
-		"replaced", "slots", "stale token, delivering node", "stuck", "timeout", "tries", "unscheduled", "waits", "zone loss",
+		"replaced", "slots", "stale token, delivering node", "still there", "stuck", "timeout", "tries", "unscheduled", "waits", "zone loss",
 	},
 	1000: {
+		drainsCheck, keptCheck, productionCheck, refusesCheck, reopensCheck, replyCheck, safeCheck, workCheck,
 		"access", "active", "by number", "counts by state", "early", "element lost", "end reported", "failover", "group active",
 		"group rate", "handover", "in order", "key is freed", "limited job lost", "living node", "move keeps copies", "nack", "once",
 		"one list", "one number", "one tube", "pushed once", "rate", "read", "read only", "repair", "repeated", "result", "run has job",

@@ -114,7 +114,8 @@ func (j *job) wasForgiven(from, to int64) bool {
 func (c *clients) checkMayBeDead(p *proc, j *job) {
 	isDead, tries := false, 0
 	p.get(j, func(v *store.Job) {
-		if isDead = v.State == store.Dead; isDead {
+		isDead = v.State == store.Dead
+		if isDead {
 			tries = int(v.Attributes.Tries)
 		}
 	})

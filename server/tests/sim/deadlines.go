@@ -52,7 +52,8 @@ func (s *sim) takeSlot(check string, c *conn, when string) {
 	if s.violates(check, nil, !got) {
 		s.fail(check, nil, "%s, a consumer at node %d gets no job within %d ms: %q", when, c.p.num, handBackTime, c.replies)
 	}
-	if c.hangUp(); got {
+	c.hangUp()
+	if got {
 		c.p.askAndWait("ACKJOB " + wordsIn(c.replies[0])[1])
 	}
 }

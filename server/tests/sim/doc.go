@@ -73,7 +73,7 @@
 //	list_probes.go   compares the replies of the cluster with it
 //	list_failover.go the same when nodes or the network fail
 //	list_losses.go   an EXEC races with a crash, or an expiry time changes during a partition
-//	replaced.go   loses all nodes for good, one after the other
+//	repair.go     the check that lost copies are replaced
 //	removed.go    lets a node return that was forgotten for good
 //	zones.go      the checks that copies are in different zones, and the loss of a zone
 //	promises.go   the check that a confirmed copy survives a crash
@@ -85,8 +85,17 @@
 //	model_commands.go draws its commands from the catalog
 //	model_replies.go  removes from replies what may differ
 //	unrestricted.go   any commands from all clients at once, while a node fails
+//	model_losses.go   the check that those commands lose no job
+//	production.go     a stricter comparison, with profile production
+//	production_probes.go the job defaults of that profile, and the replies while a node is silent
 //	settings.go      queue defaults, quotas, limited users and databases during the faults
 //	tenants.go       exact counts by state, quotas and results while a node is gone, and afterwards
+//	operator.go      replaces, adds, drains and forgets nodes, and trusts only CLUSTER CANSTOP
+//	operator_faults.go  the faults during those changes, and the check that a living majority works
+//	operator_clients.go the checks that those changes lose nothing, and leave no command unanswered
+//	membership.go    how the news of those changes spreads
+//	full.go          fills a cluster with each kind of queue, and checks that workers drain it
+//	full_workers.go  those queues and workers
 //	set_clients.go   programs that use a sorted set during the faults
 //	set_model.go     the sorted set of the list probes
 //	set_probes.go    new scores during a crash or a partition

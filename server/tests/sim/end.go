@@ -171,7 +171,8 @@ func (s *sim) failDrain() {
 		}
 		var found *job
 		p.node.Shards.ScanJobs(0, -1, nil, func(v *store.Job) bool {
-			if found = s.clients.byID[v.ID]; found == nil {
+			found = s.clients.byID[v.ID]
+			if found == nil {
 				s.failAfterEvent("drain", nil, "%d jobs remain, for example %v (%s, %v) in %s at node %d", left, v.ID, v.Body, v.State, v.Queue, p.num)
 			}
 			return found == nil

@@ -100,7 +100,8 @@ func (l *faultLog) end(f fault, now int64) {
 
 // since returns the name of a fault of these kinds that was not repaired before a time. l may be nil.
 func (l *faultLog) since(kinds fault, at int64) excuse {
-	if at = max(at, 1); l == nil || l.latest < at {
+	at = max(at, 1)
+	if l == nil || l.latest < at {
 		return ""
 	}
 	for ; kinds != 0; kinds &= kinds - 1 {

@@ -1,4 +1,4 @@
-//go:build integration && invariants
+//go:build integration
 
 package sim
 
@@ -9,28 +9,55 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// failedSeeds has the seeds that have once failed, by cause, and the part of the simulation that failed. A change to the protocol
+// failedGroup has the seeds that have once failed for one cause, and the part of the simulation that failed. A change to the protocol
 // changes the course of a seed, so each cause also needs a test of its own.
-var failedSeeds = []struct {
+type failedGroup struct {
 	cause string
 	run   func(Options) *Result
 	seeds []uint64
-}{
-	{"ZADD beside a leased job", runAndCompare, []uint64{1798784605503114}},
-	{"Verify while loading", Run, []uint64{1798791000000002}},
-	{"WORKING for a delayed job in a pause", runComparison, []uint64{1798791000000117}},
-	{"held jobs waited for an owner", runComparison, []uint64{
-		1798791000000103, 1798791000000110, 1798791000000116, 1798791000000121, 1798791000000127, 1798791000000129, 1798791000000134,
-		1798791000000136, 1798791000000155, 1798791000000182, 1798791000000191, 1798791000000192, 1798791000000197,
-	}},
-	{"an ADDJOB failed after a move of its job", Run, []uint64{1798791000000184}},
-	{"the leader asked twice for a job of a former list", Run, []uint64{1798791000000507}},
-	{"a holder of a dead job stayed pending", Run, []uint64{1798791000000826}},
+}
+
+// failedSeeds has the seeds that have failed in a build without the tag invariants.
+var failedSeeds = []failedGroup{
+	{"an adopted delay lost its place in a handover", onlyPart((*sim).compareTubes), []uint64{81108}},
+	{"a thawed owner did not object to an adoption", onlyPart((*sim).operate), []uint64{1798808000000202}},
+	{"a kept result was sent over a dead link", onlyPart((*sim).operate), []uint64{1798808000000489}},
+	{"an orphan ack held up a drain", onlyPart((*sim).operate), []uint64{1798808000000735}},
+	{"an outdated holder kept locating from ending", onlyPart((*sim).operate), []uint64{1798808000000809}},
+	{"a collector kept outdated statistics", onlyPart((*sim).operate), []uint64{1371, 1798808000000268, 1798808000000277}},
+	{"the supposed owner of a lease dropped its copy", onlyPart((*sim).operate), []uint64{1798808000000660}},
+	{"two holders took each other for the owner", onlyPart((*sim).operate), []uint64{1798808000001593}},
+	{"the check of a broken link ended too close to the next run", Run, []uint64{1798808000000355}},
+	{"a link broke while both ends claimed a run", Run, []uint64{1798808000000423}},
+	{"a quota counted a moved job twice", onlyPart((*sim).probeTenant), []uint64{1798808000000382}},
+	{"a breaker took ENQUEUE at a follower for a failure", onlyPart((*sim).compareWithOneNode), []uint64{1798808000000464}},
+	{"the check for losses expected an element with RETRY 0 to survive a crash", onlyPart((*sim).compareWithOneNode), []uint64{1798822000000050}},
+	{"DELJOB counted a kept job twice", onlyPart((*sim).compareProduction), []uint64{1798821000000008, 1798821000000011}},
+	{"QSCAN MINLEN missed a job in transit", onlyPart((*sim).compareProduction), []uint64{1798821000000018, 1798821000000101}},
+	{"GETJOB NOHANG overtook a pulled job with RETRY 0", onlyPart((*sim).compareProduction), []uint64{1798821000000069, 1798821000000079}},
+	{"a chosen job moved to a third node during a pull", onlyPart((*sim).compareProduction), []uint64{1798822000000022}},
+	{"a late purge deleted a newer element with a TTL", Run, []uint64{1798822000000048}},
+	{"a job was delivered before its crashes arrived", onlyPart((*sim).compareWithOneNode), []uint64{1798822000000165, 1798822000000275}},
+	{"the leader relied on a mark that a frozen node had missed", onlyPart((*sim).compareWithOneNode), []uint64{1798822000000335}},
+	{"a breaker depended on the order of leases that ended together", onlyPart((*sim).compareWithOneNode), []uint64{1798822000000337}},
+	{"handovers used up the reserve for follow-ups", onlyPart((*sim).fillAndDrain), []uint64{264, 1798831000000018}},
+	{"LINSERT panicked on a list that its transaction created", Run, []uint64{1798831000000042}},
+	{"each rewrite of large records left the garbage for the next", onlyPart((*sim).fillAndDrain), []uint64{1798831000000009}},
+	{"a second owner took the return of a lease without a connection", Run, []uint64{1798831000000319}},
 }
 
 func TestFailedSeeds(t *testing.T) {
 	t.Parallel()
-	for _, group := range failedSeeds {
+	replayFailed(t, failedSeeds)
+}
+
+func onlyPart(part func(*sim)) func(Options) *Result {
+	return func(o Options) *Result { return runParts(o, part) }
+}
+
+func replayFailed(t *testing.T, groups []failedGroup) {
+	t.Helper()
+	for _, group := range groups {
 		for _, seed := range group.seeds {
 			t.Run(fmt.Sprint(group.cause, "/", seed), func(t *testing.T) {
 				t.Parallel()

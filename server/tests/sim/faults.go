@@ -228,7 +228,8 @@ func (n *faultInjector) setLeaving(p *proc, on bool) {
 	if p.leaving == on {
 		return
 	}
-	if p.leaving = on; on {
+	p.leaving = on
+	if on {
 		p.faults.begin(leaving)
 	} else {
 		p.faults.end(leaving, n.s.now)

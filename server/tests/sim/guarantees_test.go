@@ -20,14 +20,19 @@ type proof struct {
 
 // proofs has the promises of docs/reference/guarantees.md by their titles. TestPlanted runs the proofs.
 var proofs = map[string][]proof{
-	"At least once": {{"lost", planted.StaleReplayStart}, {"stuck", planted.NoRequeue}, {"stuck", planted.NoAudit}},
-	"At most once":  {{"twice", planted.UnloggedOnce}},
-	"Replication":   {{"copies", planted.OneCopyLess}, {"sent once", planted.Resend}},
-	"Durability":    {{"promise", planted.GotJobBeforeLog}, {"recovery", planted.AckBeforeSync}, {"promise", planted.SkipDirSync}},
-	"Repair":        {{"repair", planted.LostForGood}},
-	"Restarts":      {{"hidden", planted.NoLocating}, {"scale down", planted.NoLastCopy}},
-	"Takeover":      {{"takeover", planted.NoTakeover}, {"lease survives", planted.HastyTakeover}, {"lease survives", planted.UntoldDelivery}},
-	"Living nodes":  {{"living node", planted.LoneVerdict}, {"verdict", planted.LoneVerdict}},
+	"At least once":      {{"lost", planted.StaleReplayStart}, {"stuck", planted.NoRequeue}, {"stuck", planted.NoAudit}, {lossCheck, planted.DeletingNack}},
+	"At most once":       {{"twice", planted.UnloggedOnce}},
+	"Replication":        {{"copies", planted.OneCopyLess}, {"sent once", planted.Resend}},
+	"Durability":         {{"promise", planted.GotJobBeforeLog}, {"recovery", planted.AckBeforeSync}, {"promise", planted.SkipDirSync}},
+	"Repair":             {{"repair", planted.LostForGood}},
+	"Stop check":         {{safeCheck, planted.BlindCheck}, {keptCheck, planted.BlindCheck}, {progressCheck, planted.LostForGood}},
+	"Membership changes": {{workCheck, planted.HastyLeaver}, {replyCheck, planted.EndlessWait}},
+	"Restarts":           {{"hidden", planted.NoLocating}, {"scale down", planted.NoLastCopy}},
+	"Takeover": {
+		{"takeover", planted.NoTakeover}, {"lease survives", planted.HastyTakeover}, {"lease survives", planted.UntoldDelivery},
+		{countsCheck, planted.UncountedBackoff}, {countsCheck, planted.UntoldDelivery},
+	},
+	"Living nodes": {{"living node", planted.LoneVerdict}, {"verdict", planted.LoneVerdict}},
 	"Majority": {
 		{"one side", planted.WorkingMinority}, {"minority", planted.WorkingMinority}, {"repeated", planted.WorkingMinority},
 		{"sole leader", planted.WorkingMinority},
@@ -41,7 +46,10 @@ var proofs = map[string][]proof{
 		{"stale token, delivering node", planted.OldToken}, {"stale token, other holder", planted.OldToken},
 		{"token grows", planted.SameToken},
 	},
-	"Returned jobs": {{"nack", planted.DroppedNack}, {"body", planted.StaleBody}, {"nack", planted.LocalCommand}, {"held", planted.DroppedNack}},
+	"Returned jobs": {
+		{"nack", planted.DroppedNack}, {"body", planted.StaleBody}, {"nack", planted.LocalCommand}, {"held", planted.DroppedNack},
+		{consumerCheck, planted.OrphanedLease},
+	},
 	"Dead jobs": {
 		{"died", planted.HastyDeath}, {"tries", planted.UncountedTry}, {"dead", planted.UntoldDeath},
 	},
@@ -76,7 +84,7 @@ var proofs = map[string][]proof{
 	"Free slots":      {{"slots", planted.LeakedSlot}, {"slots", planted.SleepyLimiter}},
 	"Turns":           {{"turns", planted.GreedyGroup}},
 	"Channels":        {{"published", planted.RepeatedPublish}},
-	"Any node":        {{modelCheck, planted.LocalCommand}},
+	"Any node":        {{modelCheck, planted.LocalCommand}, {productionCheck, planted.HastyTally}, {silentNodeCheck, planted.UnnamedSilence}},
 }
 
 // Each promise of the manual is a list item that begins with its title in bold.

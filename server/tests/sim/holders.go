@@ -118,7 +118,8 @@ func (c *clients) watchCopy(p *proc, frame []byte, receive func()) {
 		j.ackSent = true // the copy has met an acknowledgement, and its sender knew no later token
 	}
 	ended := m.Kind == wire.KindSetAck && had && !p.hasLive(m.ID)
-	if checkStale("ACKJOB at another node", ended); !ended {
+	checkStale("ACKJOB at another node", ended)
+	if !ended {
 		return
 	}
 	j.ackSent = j.ackSent || orphan
@@ -193,7 +194,8 @@ func (c *clients) noteHandOver(p *proc, frame []byte) {
 	if j == nil {
 		return
 	}
-	if j.droppedAt = c.s.now; j.settled() || m.Message.(*wire.Dropped).Holders.Empty() { // without holders, it never had a copy
+	j.droppedAt = c.s.now
+	if j.settled() || m.Message.(*wire.Dropped).Holders.Empty() { // without holders, it never had a copy
 		return
 	}
 	if j.handedOverBy == p && j.handedOverAt == c.s.now {
@@ -278,7 +280,8 @@ func (c *clients) holdersAgree(j *job) bool {
 					seen.generation = v.Attributes.Generation
 					rests = rests || v.State == store.Dead || v.Attributes.BackingOff
 				}
-				if versions[seen] = true; v.State == store.Queued {
+				versions[seen] = true
+				if v.State == store.Queued {
 					places++
 				}
 			})

@@ -144,7 +144,8 @@ func (c *clients) checkDelivery(w *consumer, got receivedJob) *delivery {
 	}
 	j.ackSent = j.ackSent || d.popped
 	j.noteReceived(d)
-	if j.delivered++; j.delivered > 1 {
+	j.delivered++
+	if j.delivered > 1 {
 		s.result.Duplicates++
 	}
 	if next := j.onNext; next != nil {
@@ -180,7 +181,8 @@ func (j *job) deliveryOf(w *consumer, got receivedJob) (found *delivery) {
 		}
 		likely := 1
 		for _, sign := range []bool{d.sentAt >= w.askedAt, !d.returned, d.by == w.p} {
-			if likely *= 2; sign {
+			likely *= 2
+			if sign {
 				likely++
 			}
 		}

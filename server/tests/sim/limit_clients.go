@@ -5,7 +5,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/disqo/disqo/server/rules"
+	"github.com/disqo/disqo/server/config/rules"
 	"github.com/disqo/disqo/store"
 	"github.com/disqo/disqo/store/jobid"
 )
@@ -62,7 +62,7 @@ func (c *caller) ask(command string, handle func(reply string)) {
 	c.handlers = append(c.handlers, once)
 	c.send(command)
 	var look func()
-	until := c.p.s.now + patience
+	until := c.p.s.now + clientTimeout
 	look = func() {
 		switch {
 		case done:
@@ -98,7 +98,8 @@ func (q *limitedQueue) addTo(c *caller, group string, next func()) {
 	before := s.leaderOf(c.p).tenure()
 	c.ask(fmt.Sprintf("ADDJOB %s %s 0 RETRY %d GROUP %s", q.name, j.body, limitRetry/second, group), func(reply string) {
 		if !isError(reply) {
-			if j.answeredAt, j.holders = s.now, s.holdersOf(j.body); s.leaderOf(c.p).tenure() == before {
+			j.answeredAt, j.holders = s.now, s.holdersOf(j.body)
+			if s.leaderOf(c.p).tenure() == before {
 				j.addedBy = before
 			}
 		}
@@ -158,11 +159,13 @@ func (q *limitedQueue) end(c *caller, j *limitedJob, command string, next func()
 	sentAt, before, yields := q.s.now, q.s.leaderOf(c.p).tenure(), strings.HasSuffix(command, "YIELD")
 	j.yields = j.yields || yields
 	c.ask(command, func(reply string) {
-		if j.commands--; isError(reply) {
+		j.commands--
+		if isError(reply) {
 			j.changedAt = max(j.changedAt, q.s.now+newsTime)
 		}
 		if yields && reply == "1" {
-			if j.yieldedAt, j.yieldedBy = sentAt, before; q.s.leaderOf(c.p).tenure() != before || j.yieldRanAt != before.p {
+			j.yieldedAt, j.yieldedBy = sentAt, before
+			if q.s.leaderOf(c.p).tenure() != before || j.yieldRanAt != before.p {
 				j.yieldedBy = tenure{p: j.yieldRanAt}
 			}
 		}
@@ -195,7 +198,7 @@ func (q *limitedQueue) hire(workers int) (dismiss func()) {
 	}
 	return func() {
 		hired = false
-		s.waitUntil(2*patience, func() bool { return workers == 0 })
+		s.waitUntil(2*clientTimeout, func() bool { return workers == 0 })
 	}
 }
 

@@ -40,7 +40,8 @@ func (s *sim) probeTurns() {
 	for i := range 5 {
 		waiting, reply := s.drawNode().call(), ""
 		waiting.ask("GETJOB FROM turns", func(text string) { reply = text })
-		if s.advance(s.now + 100); held != nil {
+		s.advance(s.now + 100)
+		if held != nil {
 			if s.violates("active", nil, reply != "") {
 				s.fail("active", nil, "%v: a worker has job %s, and another one gets %s", q, held[2], reply)
 			}
@@ -50,7 +51,8 @@ func (s *sim) probeTurns() {
 		if s.violates("slots", nil, !s.waitUntil(second, func() bool { return reply != "" })) {
 			s.fail("slots", nil, "%v: no worker has a job, but a waiting one gets none: %s", q, q.describe(nil))
 		}
-		if waiting.hangUp(); len(wordsIn(reply)) != 3 {
+		waiting.hangUp()
+		if len(wordsIn(reply)) != 3 {
 			return // the check is switched off
 		}
 		held, holder = wordsIn(reply), waiting.p

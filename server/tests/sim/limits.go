@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/disqo/disqo/server/rules"
+	"github.com/disqo/disqo/server/config/rules"
 	"github.com/disqo/disqo/store"
 	"github.com/disqo/disqo/store/jobid"
 )
@@ -199,7 +199,8 @@ func (q *limitedQueue) receive(j *limitedJob) *limitedDelivery {
 		return &limitedDelivery{job: j}
 	}
 	d, o := q.log[at], q.options
-	if d.received = true; q.isHeld(d) {
+	d.received = true
+	if q.isHeld(d) {
 		q.checkActive("active", d, o.Active, false)
 		if o.Ordered() {
 			q.checkActive("group active", d, 1, true)

@@ -125,7 +125,7 @@ func (l *link) send(data []byte) {
 		}
 	}
 	l.wire = append(l.wire, frame{data, at})
-	s.events.add(at, l.arrive)
+	s.events.add(at, l.onArrival)
 }
 
 // mayMisdeliver reports whether a frame may be repeated or out of order. TCP does not do that, but the protocol
@@ -186,11 +186,22 @@ func (l *link) arrive() {
 		}
 		var run [][]byte
 		for len(run) == 0 || l.continuesRun(run) {
-			l.inFlight -= int64(len(l.wire[0].data))
-			run, l.wire = append(run, l.wire[0].data), l.wire[1:]
+			run = append(run, l.takeFrame())
 		}
 		l.deliver(run)
 	}
+}
+
+// takeFrame removes the first frame from the wire.
+func (l *link) takeFrame() []byte {
+	data := l.wire[0].data
+	l.inFlight -= int64(len(data))
+	if len(l.wire) == 1 {
+		l.wire = l.wire[:0] // keeps the memory for the next frame
+	} else {
+		l.wire = l.wire[1:]
+	}
+	return data
 }
 
 // continuesRun reports whether the node gets the next frame in one call with some earlier ones. They must be about different jobs,
@@ -231,7 +242,7 @@ func (l *link) endStall() {
 	}
 	l.stalled = false
 	l.stalledUntil = s.now + s.rng.Int64N(second)
-	s.events.add(l.stalledUntil, l.arrive)
+	s.events.add(l.stalledUntil, l.onArrival)
 }
 
 // deliver gives frames of one kind to the process that has accepted the connection, if it still runs.
@@ -248,7 +259,6 @@ func (l *link) deliver(run [][]byte) {
 			l.to.links.options.Opened(l.from.id, session)
 		}
 		typ, payloads := byte(frameKind(run[0])), make([][]byte, len(run))
-		receive := func() { l.to.links.options.Receive(l.from.id, session, typ, payloads...) }
 		for i, data := range run {
 			payloads[i] = data[replication.FrameOverhead:]
 			s.hash.add(uint64(s.now), uint64(l.from.num), uint64(l.to.num), uint64(typ))
@@ -256,11 +266,19 @@ func (l *link) deliver(run [][]byte) {
 			l.noteAnswer(data)
 			s.clients.writeMessage(l, data, true)
 			s.clients.notePromise(l.from, data)
-			unwatched := receive
-			receive = func() { s.clients.watchCopy(l.to, data, unwatched) }
 		}
-		receive()
+		l.watchCopies(run, func() { l.to.links.options.Receive(l.from.id, session, typ, payloads...) })
 	})
+}
+
+// watchCopies calls receive once, inside of clients.watchCopy for each frame.
+func (l *link) watchCopies(run [][]byte, receive func()) {
+	if len(run) == 0 {
+		receive()
+		return
+	}
+	last := len(run) - 1
+	l.from.s.clients.watchCopy(l.to, run[last], func() { l.watchCopies(run[:last], receive) })
 }
 
 // replaced reports whether the sender has restarted and connected again. A real node closes the old connection then,

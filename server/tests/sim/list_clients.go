@@ -12,9 +12,9 @@ import (
 // to a working list, from where an EXEC may replace them. Each step of the plan is one connection.
 
 const (
-	inbox       = "inbox"
-	workingList = "working"
-	patience    = 30 * second // then a client closes its connection
+	inbox         = "inbox"
+	workingList   = "working"
+	clientTimeout = 30 * second // then a client closes its connection
 )
 
 // element is what clients know about an element of these lists.
@@ -36,7 +36,8 @@ func (c *conn) converse() func(command string, handle func(reply string)) {
 		if !isError(reply) {
 			handlers[0](reply)
 		}
-		if handlers = handlers[1:]; len(handlers) == 0 {
+		handlers = handlers[1:]
+		if len(handlers) == 0 {
 			c.hangUp()
 		}
 	}
@@ -79,7 +80,7 @@ func (c *clients) useList(p *proc, step *Step) {
 	if chance(20, a, 4) {
 		c.s.in(int64(mix(a, 5)%50), cn.hangUp)
 	}
-	c.s.in(patience, cn.hangUp)
+	c.s.in(clientTimeout, cn.hangUp)
 }
 
 func (c *clients) newElement() (body string, e *element) {
@@ -146,7 +147,8 @@ func (s *sim) checkElements() {
 			if v.State == store.Acked || !ofListClient(v) && (j == nil || j.spec == nil || j.spec.Side == 0) {
 				return true
 			}
-			if exists[string(v.Body)] = true; s.violates("at leader", j, v.State == store.Queued && p != leader) {
+			exists[string(v.Body)] = true
+			if s.violates("at leader", j, v.State == store.Queued && p != leader) {
 				s.failAfterEvent("at leader", j, "node %d leads, but node %d has %v in its list %s", leader.num, p.num, v.ID, v.Queue)
 			}
 			return true

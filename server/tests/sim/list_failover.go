@@ -187,7 +187,8 @@ func (l *listProbe) partition() {
 	}
 	heal()
 	s.waitForLinks()
-	if s.checkOneLeader(s.procs, recoveryTime); len(large) > len(small) {
+	s.checkOneLeader(s.procs, recoveryTime)
+	if len(large) > len(small) {
 		s.checkLeaderStays(stays, "has met a leader with fewer followers")
 	}
 	l.expect(l.readAll()...)

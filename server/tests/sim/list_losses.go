@@ -31,7 +31,8 @@ func (l *listProbe) drawReplacement(old []string) (commands, next []string) {
 	kind := l.rng.IntN(4)
 	for i, element := range old {
 		next = append(next, l.newElement())
-		switch additions = append(additions, "RPUSH "+newList+" "+next[i]); kind {
+		additions = append(additions, "RPUSH "+newList+" "+next[i])
+		switch kind {
 		case 0:
 			commands = append(commands, fmt.Sprint("LSET ", oldList, " ", i, " ", next[i]))
 		case 1:

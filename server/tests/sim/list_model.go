@@ -146,7 +146,8 @@ func (m *listModel) drawBlocking(l *modelList) exchange {
 	if m.rng.IntN(3) == 0 {
 		return exchange{"B" + side[:1] + "POP " + l.name + " 0", arrayText([]string{l.name, element})}
 	}
-	if to.push(toSide, element); to == l {
+	to.push(toSide, element)
+	if to == l {
 		l.expires = expires
 	}
 	return exchange{fmt.Sprintf("BLMOVE %s %s %s %s 0", l.name, to.name, side, toSide), element}

@@ -129,7 +129,8 @@ func (l *listProbe) work(rounds int) {
 	}
 }
 
-// workAndClear is work before a pause. A queue without elements would not stay a list for that long.
+// workAndClear runs some rounds, and then empties the mixed queue before a pause. A queue without elements would not stay a list
+// for that long.
 func (l *listProbe) workAndClear(rounds int) {
 	for l.work(rounds); len(l.mixed) > 0; {
 		l.takeMixed()
@@ -201,7 +202,8 @@ func (l *listProbe) takeMixed() {
 		l.s.fail(l.check, nil, "node %d answers %s with %s, but the list has %v; %s", p.num, command, reply, l.mixed, l.s.describeLeaders())
 	}
 	at = max(at, 0) // this check may be switched off
-	if l.mixed = slices.Delete(l.mixed, at, at+1); len(words) == 3 {
+	l.mixed = slices.Delete(l.mixed, at, at+1)
+	if len(words) == 3 {
 		l.ask(p, "ACKJOB "+words[1])
 	}
 }

@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/disqo/disqo/server/verdict"
+	"github.com/disqo/disqo/cluster/verdict"
 	"github.com/disqo/disqo/store/jobid"
 )
 
@@ -81,6 +81,7 @@ func (s *sim) probeLivingNode() {
 	s.checkLeaderStays(owner, "has had faulty links")
 	owner.on(owner.boot, func() { owner.ack(ids...) })
 	s.advance(s.now + second)
+	s.probeBrokenLink()
 }
 
 func (s *sim) checkNothingTaken(p, owner *proc, ids []jobid.ID) {

@@ -6,7 +6,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/disqo/disqo/server/verdict"
+	"github.com/disqo/disqo/cluster/verdict"
 )
 
 // settledPair returns a simulation of two nodes that are linked.

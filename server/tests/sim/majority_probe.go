@@ -120,7 +120,8 @@ func (t *split) produce() {
 		if isError(reply) {
 			return
 		}
-		if t.checkServed(p, sentAt, "confirms "+body); t.deliveredAt[body] == 0 {
+		t.checkServed(p, sentAt, "confirms "+body)
+		if t.deliveredAt[body] == 0 {
 			t.open[body] = true
 		}
 	}, "ADDJOB", splitQueue, body, "0", "RETRY", fmt.Sprint(2+t.jobs%5))

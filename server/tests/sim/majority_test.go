@@ -101,7 +101,8 @@ func TestLateVotersKeepTheMajority(t *testing.T) {
 		require.True(t, s.waitUntil(minute, func() bool { return leader.voters != working[0].voters }))
 		s.net.separate(cut, working)
 		s.advance(s.now + lasts)
-		if s.faults.heal(); working[0].works() && working[1].works() {
+		s.faults.heal()
+		if working[0].works() && working[1].works() {
 			stops := func() bool { return !working[0].works() || !working[1].works() }
 			require.False(t, s.waitUntil(recoveryTime, stops), "after a partition of %d ms", lasts)
 		}

@@ -38,13 +38,21 @@ func (t *Total) String() string {
 // Rate returns how many times faster than real time the simulations ran.
 func (t *Total) Rate() float64 { return t.Simulated.Seconds() / max(t.Took.Seconds(), 1e-3) }
 
-// seedPatience is the real time after which a simulation counts as an endless loop. One takes seconds.
-const seedPatience = 15 * time.Minute
+// seedTimeout is the real time after which a simulation counts as an endless loop. One takes seconds.
+const seedTimeout = 15 * time.Minute
 
 // Many simulates the seeds from o.Seed on, and runs workers simulations at a time. It ends after a number of seeds,
 // when ctx ends, or at the first failure. If seeds is 0, their number is unlimited. After each simulation it calls
 // progress with the sums so far, never two calls at a time.
 func Many(ctx context.Context, o Options, seeds, workers int, progress func(*Total)) *Total {
+	return manyWhile(ctx, o, seeds, workers, func(r *Result, total *Total) bool {
+		progress(total)
+		return r.Failure == nil
+	})
+}
+
+// manyWhile runs seeds in parallel. After each simulation, goOn decides whether more of them begin.
+func manyWhile(ctx context.Context, o Options, seeds, workers int, goOn func(*Result, *Total) bool) *Total {
 	var (
 		mu    sync.Mutex
 		total = Total{Checks: Checks{}}
@@ -63,7 +71,7 @@ func Many(ctx context.Context, o Options, seeds, workers int, progress func(*Tot
 				}
 				one := o
 				one.Seed += uint64(k)
-				watchdog := time.AfterFunc(max(seedPatience, o.Time), func() {
+				watchdog := time.AfterFunc(max(seedTimeout, o.Time), func() {
 					debug.SetTraceback("all")
 					panic(fmt.Sprintf("sim: seed %d does not end", one.Seed))
 				})
@@ -72,10 +80,9 @@ func Many(ctx context.Context, o Options, seeds, workers int, progress func(*Tot
 				mu.Lock()
 				total.add(r)
 				total.Took = time.Since(began)
-				if r.Failure != nil {
+				if !goOn(r, &total) {
 					cancel()
 				}
-				progress(&total)
 				mu.Unlock()
 			}
 		})

@@ -36,7 +36,8 @@ const (
 
 // comparison has the two systems and their clients.
 type comparison struct {
-	s             *sim // counts the checks
+	s             *sim   // counts the checks
+	check         string // the name under which it counts replies
 	rng           *rand.Rand
 	one, cluster  *side
 	clients       []*twin
@@ -44,11 +45,13 @@ type comparison struct {
 	delivered     []string         // jobs, the latest last
 	consumers     map[string]*twin // of the latest delivery of each job
 	wereLists     map[string]bool  // only the leader knows from which end their consumers took
-	besidePushes  []argv           // the ADDJOB of each transaction that also pushes
+	besidePushes  []argv           // each ADDJOB of a transaction that adds other jobs too
 	words         int              // bodies and values so far
 	handovers     int              // that nodes of the cluster have received, or got back
 	totalsAreLate bool             // a command of this round may have changed the statistics
+	noRetry       bool             // a queue may have the default RETRY 0
 	unrestricted  bool             // commands need not have a certain reply
+	ledger        ledger           // of the unrestricted commands
 	log           []string         // the commands and their replies
 }
 
@@ -57,21 +60,27 @@ type twin struct {
 	one, cluster *conn
 	user         string
 	got          map[string]int // how often it has got each job
+	taken        []string       // the jobs that it has got, the latest last
 }
 
 // runComparison runs only those parts of a seed that have their own nodes.
 func runComparison(o Options) *Result {
+	return runParts(o, (*sim).compareWithOneNode, (*sim).compareTubes, (*sim).probeTenant, (*sim).operate, (*sim).compareProduction, (*sim).fillAndDrain)
+}
+
+// runParts runs some of those parts, until one fails.
+func runParts(o Options, parts ...func(*sim)) *Result {
 	s := newSim(Options{Seed: o.Seed, Time: time.Millisecond, Job: o.Job, History: o.History})
-	for _, part := range []func(){s.compareWithOneNode, s.compareTubes, s.probeTenant} {
+	for _, part := range parts {
 		if s.failure == nil {
-			s.recoverPanics(part)
+			s.recoverPanics(func() { part(s) })
 		}
 	}
 	s.result.Failure = s.failure
 	return &s.result
 }
 
-// runAndCompare is Run, followed by the comparison of the seed if all checks are wanted.
+// runAndCompare simulates a seed. If that passes and all checks are wanted, it also compares a cluster with a single node.
 func runAndCompare(o Options) *Result {
 	r := Run(o)
 	if r.Failure == nil && o.Check == "" {
@@ -97,7 +106,7 @@ func (s *sim) compareWithOneNode() {
 }
 
 func newComparison(s *sim, rng *rand.Rand) *comparison {
-	m := &comparison{s: s, rng: rng, consumers: map[string]*twin{}, wereLists: map[string]bool{}}
+	m := &comparison{s: s, check: modelCheck, rng: rng, consumers: map[string]*twin{}, wereLists: map[string]bool{}}
 	m.one, m.cluster = m.newSide(1), m.newSide(2+rng.IntN(6))
 	return m
 }
@@ -210,13 +219,18 @@ func (m *comparison) step() {
 		case cmd.is("GETJOB"):
 			before := len(m.delivered)
 			m.compareGet(c, cmd)
-			for _, job := range m.delivered[before:] {
-				c.got[job], m.consumers[job] = c.got[job]+1, c
-			}
+			m.noteConsumer(c, m.delivered[before:])
 		case !cmd.is("SELECT") || i > 0:
 			m.compare(c, cmd)
 		}
 	}
+}
+
+func (m *comparison) noteConsumer(c *twin, jobs []string) {
+	for _, job := range jobs {
+		c.got[job], m.consumers[job] = c.got[job]+1, c
+	}
+	c.taken = append(c.taken, jobs...)
 }
 
 func (m *comparison) hangUp(c *twin) {
@@ -285,8 +299,9 @@ func (m *comparison) cutReads(commands []argv, want, got *reply) (reads []argv) 
 	return reads
 }
 
-// compareGet is compare for GETJOB. If another node has jobs of a plain queue, the order is open. So is the turn of groups and
-// schedules whose timers have ended together. Then the client takes all jobs, and must get the same ones.
+// compareGet checks that GETJOB delivers the same in a cluster as at a single node. If another node has jobs of a plain queue, the
+// order is open. So is the turn of groups and schedules whose timers have ended together. Then the client takes all jobs, and must
+// get the same ones.
 func (m *comparison) compareGet(c *twin, get argv) {
 	from := slices.Index(get, "FROM")
 	orderIsOpen := slices.ContainsFunc(get[from+1:], func(queue string) bool {
@@ -321,16 +336,21 @@ func (m *comparison) pausedIn(queue string) bool {
 	return m.one.procs[0].node.Shards.PauseState([]byte(queue))&store.PauseIn != 0
 }
 
-func (c *twin) fullName(queue string) []byte { return c.cluster.s.FullName([]byte(queue)) }
+func (c *twin) fullName(queue string) []byte { return c.cluster.s.Access.FullName([]byte(queue)) }
 
-// require fails if the cluster's reply is not that of the model.
-func (m *comparison) require(c *twin, commands []argv, want, got reply) {
+// requireEqual fails if the cluster's reply is not that of the model.
+func (m *comparison) requireEqual(c *twin, commands []argv, want, got reply) {
 	m.note(c, fmt.Sprint(commands, ": ", want))
-	if m.s.violates(modelCheck, nil, !want.agrees(got)) {
+	if m.s.violates(m.check, nil, !want.agrees(got)) {
 		want, got = firstDifference(want, got)
-		m.s.fail(modelCheck, nil, "node %d of %d replies to %v\n\t%v\nbut a single node replies\n\t%v\nThe commands, with the replies of that node:\n%s",
+		m.s.fail(m.check, nil, "node %d of %d replies to %v\n\t%v\nbut a single node replies\n\t%v\nThe commands, with the replies of that node:\n%s",
 			c.cluster.p.num, len(m.cluster.procs), commands, got, want, strings.Join(m.log, "\n"))
 	}
+}
+
+// require is requireEqual, and then waits until all nodes have applied the commands.
+func (m *comparison) require(c *twin, commands []argv, want, got reply) {
+	m.requireEqual(c, commands, want, got)
 	pause := int64(1) // so that the next job is younger
 	for _, cmd := range commands {
 		pause = max(pause, cmd.lag())
@@ -343,8 +363,8 @@ func (m *comparison) note(c *twin, what string) {
 		float64(m.cluster.now)/second, c.user, c.cluster.p.num, c.cluster.client.Database.Load(), what))
 }
 
-// exchange sends commands to one system, and returns the part of their replies that must be the same in both.
-func (m *comparison) exchange(to *side, c *conn, commands []argv) (replies []reply) {
+// send sends commands to one system, and returns their replies.
+func (m *comparison) send(to *side, c *conn, commands ...argv) (replies []reply) {
 	c.onBytes = func(b []byte) {
 		r, _ := parseReply(b)
 		replies = append(replies, r)
@@ -353,9 +373,15 @@ func (m *comparison) exchange(to *side, c *conn, commands []argv) (replies []rep
 		c.sendWords(to.spell(cmd)...)
 	}
 	if !to.waitUntil(answerTime, func() bool { return len(replies) == len(commands) }) {
-		m.s.fail(modelCheck, nil, "node %d of %d does not answer %v\n%s", c.p.num, len(to.procs), commands, strings.Join(m.log, "\n"))
+		m.s.fail(m.check, nil, "node %d of %d does not answer %v\n%s", c.p.num, len(to.procs), commands, strings.Join(m.log, "\n"))
 	}
 	c.replies = nil
+	return replies
+}
+
+// exchange is send, but returns only the part of the replies that must be the same in both systems.
+func (m *comparison) exchange(to *side, c *conn, commands []argv) []reply {
+	replies := m.send(to, c, commands...)
 	for i, cmd := range commands {
 		if r := &replies[i]; cmd.is("EXEC") && r.parts != nil {
 			for k := range r.parts {

@@ -26,6 +26,13 @@ var modelCases = map[string]string{
 		L ADDJOB q j 0 REPLICATE 1 RETRY 0; FLUSHDB
 		L LLEN q
 		wait 30s`, 3),
+	"ENQUEUE of a lease that is older than the breaker": `
+		A ADDJOB q j 0; GETJOB FROM q
+		L QSET q BREAKER 1 50
+		wait 200ms
+		A ENQUEUE #j CLUSTER
+		wait 200ms
+		B GETJOB NOHANG FROM q`,
 	"the leader counts a new quota exactly": `
 		A ADDJOB q j 0
 		wait 5s

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/disqo/disqo/server/catalog"
+	"github.com/disqo/disqo/server/command/catalog"
 	"github.com/disqo/disqo/store"
 	"github.com/disqo/disqo/store/jobid"
 	"github.com/disqo/disqo/store/wire"
@@ -158,10 +158,12 @@ var optionPattern = regexp.MustCompile(`\[([A-Z][^]]*)]`)
 // optionsOf returns the options of a command in the catalog, in the form of generator.args.
 func optionsOf(name string) (options []string) {
 	usage, _ := catalog.UsageOf(name)
+	usage = strings.ReplaceAll(usage, "[SIMILAR text]", "") // production.go draws it; here it would change the course of the kept seeds
 	for _, match := range optionPattern.FindAllStringSubmatch(usage, -1) {
 		option, values, _ := strings.Cut(match[1], " ")
 		if values != strings.ToUpper(values) {
-			if values = optionValues[option]; values == "" {
+			values = optionValues[option]
+			if values == "" {
 				panic("optionValues lacks " + option + " of " + name)
 			}
 		}
@@ -176,7 +178,8 @@ func (m *comparison) draw(c *twin, where place) argv {
 	sum := 0
 	for i := range catalog.Commands {
 		if g := generators[catalog.Commands[i].Name]; g.weight > 0 && g.place >= where {
-			if sum += g.weight; m.rng.IntN(sum) < g.weight {
+			sum += g.weight
+			if m.rng.IntN(sum) < g.weight {
 				name = catalog.Commands[i].Name
 			}
 		}
@@ -199,7 +202,13 @@ func (m *comparison) drawTransaction(c *twin) []argv {
 	for range 1 + m.rng.IntN(4) {
 		switch cmd := m.draw(c, inMulti).without("CLUSTER", 0); {
 		case cmd.is("ADDJOB"):
-			add = []argv{cmd}
+			// In a cluster, a later job of the same EXEC overtakes one that waits for its key, and MAXLEN does not count
+			// one that waits for its copies.
+			add = slices.DeleteFunc(add, func(earlier argv) bool {
+				isOpen := earlier.has("UNIQUE") || cmd.has("MAXLEN")
+				return isOpen && earlier[1] == cmd[1]
+			})
+			add = append(add, cmd)
 		case cmd.is("ACKJOB"), cmd.is("FASTACK"): // beside an ADDJOB, the owner hears of them when that has its copies
 			acks = append(acks, cmd)
 		case len(cmd) > 1 && strings.HasPrefix(cmd[1], "#"):
@@ -208,10 +217,11 @@ func (m *comparison) drawTransaction(c *twin) []argv {
 			lists = append(lists, cmd)
 		}
 	}
-	if slices.ContainsFunc(lists, func(cmd argv) bool { return strings.Contains(cmd[0], "PUSH") || strings.HasSuffix(cmd[0], "MOVE") }) {
+	if len(add) > 1 || slices.ContainsFunc(lists, func(cmd argv) bool { return strings.Contains(cmd[0], "PUSH") || strings.HasSuffix(cmd[0], "MOVE") }) {
 		m.besidePushes = append(m.besidePushes, add...)
 	}
-	if jobs = append(jobs, acks...); m.rng.IntN(2) == 0 {
+	jobs = append(jobs, acks...)
+	if m.rng.IntN(2) == 0 {
 		jobs = append(jobs, argv{"LLEN", "a:unused"})
 	}
 	return slices.Concat([]argv{{"MULTI"}}, lists, jobs, add, []argv{{m.oneOf("EXEC", "EXEC", "EXEC", "EXEC", "DISCARD")}})
@@ -255,13 +265,17 @@ func (m *comparison) expand(c *twin, name, word string) []string {
 		word = "* * * * *"
 	case "$queue":
 		word = m.oneOf(slices.Concat(plainQueues, plainQueues, limitedQueues, allQueues)...)
+	case "$plain":
+		word = m.oneOf(plainQueues...)
 	case "$list":
-		if word = m.oneOf(listQueues...); m.rng.IntN(12) == 0 {
+		word = m.oneOf(listQueues...)
+		if m.rng.IntN(12) == 0 {
 			word = m.oneOf(allQueues...)
 		}
 		m.wereLists[word] = true
 	case "$set":
-		if word = m.oneOf(setQueues...); m.rng.IntN(12) == 0 {
+		word = m.oneOf(setQueues...)
+		if m.rng.IntN(12) == 0 {
 			return m.expand(c, name, "$list")
 		}
 	case "$score":
@@ -278,6 +292,9 @@ func (m *comparison) expand(c *twin, name, word string) []string {
 		word = m.oneOf(m.recent(m.jobs, "#none"), m.recent(m.delivered, "#none"))
 	case "$delivery":
 		latest := m.recent(m.delivered, "#none")
+		if m.unrestricted { // often a job that this client had, and that another one has by now
+			latest = m.oneOf(latest, m.recent(c.taken, latest))
+		}
 		word = m.oneOf(latest, latest, latest, latest+":0", latest+":0", latest+":1", m.recent(m.jobs, "#none"))
 		if !m.unrestricted && m.isFormerConsumer(c, word) {
 			word = "#none"
@@ -301,7 +318,7 @@ func (m *comparison) isFormerConsumer(c *twin, word string) bool {
 // addedAt returns when the single node has made a job, by its clock; 0 if it does not know the job.
 func (m *comparison) addedAt(job string) (at int64) {
 	id, _, _ := jobid.Parse([]byte(m.one.ids[job]))
-	m.one.procs[0].node.Searcher.Sight(&id, func(j *store.Job, _ store.Sighting) { at = j.Created / 1e6 })
+	m.one.procs[0].node.Searcher.Replica(&id, func(j *store.Job, _ store.ReplicaStatus) { at = j.Created / 1e6 })
 	return at
 }
 
@@ -328,7 +345,7 @@ func (m *comparison) limitScope(c *twin, cmd argv) argv {
 	switch cmd[0] {
 	case "QLEN", "QPEEK", "QSTAT", "KICK":
 		if local {
-			return cmd.without("FULL", 0).with("CLUSTER")
+			return cmd.with("CLUSTER")
 		}
 	case "PAUSE", "QPURGE":
 		if deletesFinished := cmd.is("QPURGE") && !cmd.has("STATE"); local || deletesFinished {
@@ -373,6 +390,9 @@ func (m *comparison) limitScope(c *twin, cmd argv) argv {
 			return cmd.withOneJob().with("DELAY", "4")
 		}
 	case "ADDJOB":
+		if m.noRetry && cmd.has(manyCopies) && !cmd.has("RETRY") { // only the cluster would be asked for two copies, and refuse
+			cmd = cmd.with("RETRY", "5")
+		}
 		return fitAdd(cmd.withLease(), local)
 	case "QSET":
 		return m.fitSettings(c, cmd)
@@ -414,12 +434,14 @@ func (c argv) withLease() argv {
 	return c
 }
 
-func (c argv) atMostOnce() bool {
-	i := slices.Index(c, "RETRY")
-	return i > 0 && c[i+1] == "0"
+func (c argv) atMostOnce() bool { return c.sets("RETRY", "0") }
+
+func (c argv) sets(option, value string) bool {
+	i := slices.Index(c, option)
+	return i > 0 && c[i+1] == value
 }
 
-// fitAdd is limitScope for ADDJOB.
+// fitAdd adjusts the options of an ADDJOB, so that a cluster and a single node must reply alike.
 func fitAdd(cmd argv, local bool) argv {
 	if cmd.atMostOnce() {
 		cmd = cmd.with("REPLICATE", "1").without("MAXTRIES", 1).without("BACKOFF", 2)
@@ -433,18 +455,16 @@ func fitAdd(cmd argv, local bool) argv {
 	return cmd
 }
 
-// fitSettings is limitScope for QSET. Only the leader's count of a quota is exact. A queue has either limits or groups: which
-// group gets a scarce slot depends on the jitter of back-offs.
+// fitSettings adjusts the options of a QSET, so that a cluster and a single node must reply alike. Only the leader's count of a
+// quota is exact. A queue has either limits or groups: which group gets a scarce slot depends on the jitter of back-offs.
 func (m *comparison) fitSettings(c *twin, cmd argv) argv {
-	if cmd.atMostOnce() {
-		cmd = cmd.without("RETRY", 1)
-	}
+	m.noRetry = m.noRetry || cmd.atMostOnce()
 	cmd = cmd.withLease()
 	queueWide := cmd.without("GROUPRATE", 2).without("GROUPACTIVE", 1).without("GROUPMAXJOBS", 1).without("ORDERED", 0).without("FAIR", 0)
 	groups := cmd.without("RATE", 2).without("BURST", 1).without("ACTIVE", 1).without("BREAKER", 2)
 	switch {
 	case !slices.Contains(limitedQueues, cmd[1]):
-		return queueWide.without("RATE", 2).without("BURST", 1).without("ACTIVE", 1).without("BREAKER", 2).without("MAXJOBS", 1).without("MAXBYTES", 1)
+		return queueWide.without("MAXJOBS", 1).without("MAXBYTES", 1)
 	case m.rng.IntN(2) == 0:
 		return groups.with("FAIR")
 	case !cmd.has("RATE"):

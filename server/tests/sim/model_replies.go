@@ -57,7 +57,8 @@ func (s *side) nameOf(id, body string) string {
 		needsBody := body == "" || body == scheduledBody
 		if needsBody && p.alive {
 			p.node.Shards.Get(&parsed, func(j *store.Job) {
-				if body = string(j.Body); body == scheduledBody {
+				body = string(j.Body)
+				if body == scheduledBody {
 					body = j.Key // it has the schedule and the time of the run
 				}
 			})
@@ -203,7 +204,7 @@ func (m *comparison) essence(from *side, cmd argv, r reply) reply {
 	return r
 }
 
-// withSlack is essence for a time. The replies -1 and -2 are none.
+// withSlack lets a time differ by up to slack in a comparison. The replies -1 and -2 are none.
 func (r reply) withSlack(slack int64) reply {
 	if !strings.HasPrefix(r.text, "-") {
 		r.slack = slack
@@ -237,7 +238,8 @@ func (m *comparison) nameDelivery(from *side, job []reply, delivered bool) {
 	}
 }
 
-// shownJob is essence for SHOW. A cluster knows an acknowledged job until all holders have heard of that.
+// shownJob reduces a reply of SHOW to the fields that must be equal at all nodes. A cluster knows an acknowledged job until all
+// holders have heard of that.
 func (s *side) shownJob(r reply) reply {
 	if r.parts == nil || r.field("state") == "acked" {
 		return reply{text: "nil"}
@@ -251,7 +253,7 @@ func (s *side) shownJob(r reply) reply {
 	return job
 }
 
-// foundJobs is essence for JSCAN.
+// foundJobs reduces a reply of JSCAN to what must be equal in a cluster and at a single node.
 func (s *side) foundJobs(cmd argv, jobs reply) reply {
 	switch {
 	case cmd.has("ACKED"):
@@ -269,7 +271,8 @@ func (s *side) foundJobs(cmd argv, jobs reply) reply {
 	return jobs.sorted()
 }
 
-// totals is essence for QLEN and QSTAT. Most fields are counters of one node, and an idle queue exists at some nodes only.
+// totals reduces a reply of QLEN or QSTAT to the numbers that can be compared. Most fields are counters of one node, and an idle
+// queue exists at some nodes only.
 func (m *comparison) totals(cmd argv, r reply) reply {
 	fields := []string{"len"}
 	switch {

@@ -11,12 +11,13 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/disqo/disqo/server/catalog"
+	"github.com/disqo/disqo/server/command/catalog"
 )
 
 // A cluster gives the replies of a single node. Run more seeds with -sim.count.
 func TestOneNodeIsTheModel(t *testing.T) {
 	t.Parallel()
+	total := Checks{}
 	for seed := *simSeed; seed < *simSeed+uint64(*simCount); seed++ {
 		r := runComparison(Options{Seed: seed, Job: *simJob, History: os.Stdout})
 		if r.Failure != nil {
@@ -24,12 +25,14 @@ func TestOneNodeIsTheModel(t *testing.T) {
 			continue
 		}
 		require.Greater(t, r.Checks[modelCheck].Made, 200)
+		total.add(r.Checks)
 	}
+	t.Logf("\n%v", total)
 }
 
 // otherCommands neither read nor change jobs, or are about one node.
 var otherCommands = strings.Fields(`auth ping info shutdown monitor debug config cluster client slowlog time command latency hello loadjob
-	bgrewriteaof backup acl workers echo readonly reset quit publish subscribe unsubscribe psubscribe punsubscribe pubsub role sentinel`)
+	bgrewriteaof backup export import acl workers echo readonly reset quit publish subscribe unsubscribe psubscribe punsubscribe pubsub role sentinel memory qfilledby`)
 
 // Each command of the catalog that reads or changes jobs is drawn, with each of its options.
 func TestEachCommandHasAGenerator(t *testing.T) {
@@ -37,7 +40,8 @@ func TestEachCommandHasAGenerator(t *testing.T) {
 	type use struct{ command, word string }
 	missing, unknown := map[use]bool{}, maps.Clone(generators)
 	for _, cmd := range catalog.Commands {
-		if delete(unknown, cmd.Name); slices.Contains(otherCommands, cmd.Name) {
+		delete(unknown, cmd.Name)
+		if slices.Contains(otherCommands, cmd.Name) {
 			continue
 		}
 		name := strings.ToUpper(cmd.Name)
@@ -55,7 +59,7 @@ func TestEachCommandHasAGenerator(t *testing.T) {
 	c := m.connect(false)
 	m.compare(c, argv{"QSET", "*:limited", "FAIR"}) // local commands are drawn only for the queues of the leader
 	for i := 0; i < 50_000 && len(missing) > 0; i++ {
-		for _, cmd := range append(m.drawTransaction(c), m.draw(c, anywhere)) {
+		for _, cmd := range append(m.drawTransaction(c), m.draw(c, anywhere), m.drawForm(c, productionChanges), m.drawForm(c, productionReads)) {
 			for _, word := range cmd {
 				delete(missing, use{cmd[0], word})
 			}

@@ -29,8 +29,7 @@ func (o observer) Moves(old jobid.ID, v *store.Job) {
 	j.rename(old, v.Queue)
 	j.rename(v.ID, v.Queue)
 	o.byID[v.ID] = j
-	// A job that expires gets an earlier creation time if it is put in front of others.
-	j.deleted = j.deleted || o.p.simTime(max(v.Created/1e6, v.Expires-store.Forever*1000)) <= o.purgedUntil[v.Queue]
+	j.deleted = j.deleted || o.s.now <= o.purgedUntil[v.Queue]
 	o.writeHistory(j, "node %d moves it to %s as %v", o.p.num, v.Queue, v.ID)
 }
 

@@ -29,6 +29,7 @@ type network struct {
 	forgotten    map[int]bool         // nodes that are removed from the cluster
 	ended        map[int]int          // of each node, the last process whose end its kernel has seen
 	faults       map[[2]int]*faultLog // of each pair of nodes, the lower number first
+	hasRosters   bool                 // each node has its own idea of the members; see membership.go
 	changed      bool                 // gossip has news
 	lastPeers    []string             // what gossip last told each node
 	sessions     uint64               // connections so far
@@ -59,7 +60,7 @@ func (n *network) hasFailed(from, to *proc) bool {
 	return !answers(from, to) && !slices.ContainsFunc(n.s.procs, func(p *proc) bool { return answers(from, p) && answers(p, to) })
 }
 
-// silentSince is unreachableSince for the packets of gossip.
+// silentSince returns since when gossip from one node gets no answer from another, or never.
 func (n *network) silentSince(from, to *proc) int64 {
 	at := int64(never)
 	if !to.alive || to.frozen {
@@ -168,9 +169,10 @@ func (n *network) peersOf(p *proc) (list []peers.Peer) {
 		return nil
 	}
 	for _, o := range n.s.procs {
-		if o != p && !n.forgotten[o.num] && !slices.Contains(p.strangers, o) {
+		if known := p.standingOf(o); o != p && known != isUnknown && known != isRemoved {
 			list = append(list, peers.Peer{
-				ID: hex.EncodeToString(o.id[:]), Zone: o.zone, Leaving: o.leaving || o.retiring, Failed: n.hasFailed(p, o),
+				ID: hex.EncodeToString(o.id[:]), Zone: o.zone, Leaving: o.leaving || o.retiring,
+				Failed: known == isReplaced || n.hasFailed(p, o), Replaced: known == isReplaced,
 			})
 		}
 	}
@@ -248,6 +250,7 @@ type link struct {
 	opened       uint64              // the latest connection over which a frame has arrived
 	stalledUntil int64               // nothing arrives before, because TCP waits before it repeats
 	stalled      bool                // a cut has stopped a message
+	onArrival    func()              // arrive, bound once instead of for each frame
 }
 
 // frame is a message on its way.
@@ -268,6 +271,7 @@ func (ls *links) SetPeers(ids []nodeset.ID) {
 		if l == nil {
 			to := ls.p.s.procByID(id)
 			l = &link{links: ls, from: ls.p, to: to, pong: ls.p.clock()}
+			l.onArrival = l.arrive
 			l.dial(0)
 		}
 		ls.peers[id] = l
@@ -348,7 +352,8 @@ func (ls *links) Post(to nodeset.ID, frames []byte, wait replication.LogWait) bo
 	}
 	s := ls.p.s
 	l.checkTraffic(frames)
-	if s.clients.notePost(ls.p, l.to, frames); !l.up {
+	s.clients.notePost(ls.p, l.to, frames)
+	if !l.up {
 		return false
 	}
 	if l.inFlight > 0 && l.inFlight+int64(len(frames)) > ls.maxOutbox {
@@ -368,7 +373,8 @@ func (ls *links) Post(to nodeset.ID, frames []byte, wait replication.LogWait) bo
 		l.send(frames)
 		return true
 	}
-	if l.unsynced = append(l.unsynced, frames); l.logWaiter == nil {
+	l.unsynced = append(l.unsynced, frames)
+	if l.logWaiter == nil {
 		l.sendWhenSynced()
 	}
 	l.logWaiter = wait

@@ -24,8 +24,16 @@ func (o observer) Adds(spec store.Spec) {
 	}
 }
 
+// LowersSync implements store.Observer.
+func (o observer) LowersSync(id jobid.ID, sync uint16) {
+	if j := o.find(id); j != nil {
+		j.sync, j.spec.Sync = min(j.sync, int(sync)), sync
+		o.writeHistory(j, "node %d lowers its SYNC to %d", o.p.num, sync)
+	}
+}
+
 // Delivers implements store.Observer. A node can deliver a job before its producer knows the id.
-func (o observer) Delivers(v *store.Job, how store.Taking) {
+func (o observer) Delivers(v *store.Job, how store.FetchOptions) {
 	s, p, j := o.s, o.p, o.find(v.ID)
 	p.checkMayWork("delivers")
 	if q := o.limited; q != nil && v.Queue == q.name {
@@ -52,7 +60,7 @@ func (o observer) Delivers(v *store.Job, how store.Taking) {
 // One that has closed in the same moment has given the job back.
 func (o observer) checkWoken(j *job, d *delivery) {
 	awake := slices.ContainsFunc(o.p.conns, func(c *conn) bool { return c.running }) ||
-		slices.ContainsFunc(o.p.guests, func(g *guest) bool { return g.running })
+		slices.ContainsFunc(o.p.forwardedSessions, func(g *forwardedSession) bool { return g.running })
 	if o.s.violates("wake", j, !awake && !d.returned) {
 		o.s.fail("wake", j, "node %d has chosen %v for a client, but does not wake it", o.p.num, j)
 	}
@@ -84,7 +92,8 @@ func (o observer) takeBack(j *job, d *delivery, gone bool) (finish func(accepted
 	returned, undo := d.returned, o.endLease(j, d)
 	d.returned = true
 	return func(accepted bool) {
-		if undo(accepted); !accepted {
+		undo(accepted)
+		if !accepted {
 			d.returned = returned
 		}
 	}

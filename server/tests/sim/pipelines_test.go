@@ -53,7 +53,8 @@ func TestPipelinesWaitTogether(t *testing.T) {
 				cn, began := p.connect(), s.now
 				cn.send(commands[:depth]...)
 				cn.onReply = func(string) {
-					if took = s.now - began; depth < len(commands) {
+					took = s.now - began
+					if depth < len(commands) {
 						cn.send(commands[depth])
 						depth++
 					}

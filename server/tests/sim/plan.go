@@ -187,7 +187,8 @@ func (w *profile) drawFault(r *rand.Rand) Op {
 	}
 	at := r.IntN(sum)
 	for i, weight := range w.weights {
-		if at -= weight; at < 0 {
+		at -= weight
+		if at < 0 {
 			return w.faults[i]
 		}
 	}

@@ -66,7 +66,8 @@ func (p proof) search(first uint64) (seed uint64, f *Failure) {
 	defer planted.Choose(planted.None)
 	for i := range uint64(plantedSeeds) {
 		seed = 1 + (first-1+i)%plantedSeeds
-		if f = Run(Options{Seed: seed, Time: plantedTime, Check: p.check}).Failure; f != nil && f.Kind == p.check {
+		f = Run(Options{Seed: seed, Time: plantedTime, Check: p.check}).Failure
+		if f != nil && f.Kind == p.check {
 			return seed, f
 		}
 	}

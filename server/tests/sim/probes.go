@@ -89,7 +89,7 @@ func (s *sim) probeTransaction(p *proc) {
 	s.drawNode().ask(func(reply string) { got = reply }, "BLPOP", "isolated", "0")
 	s.advance(s.now + newsTime)
 	p.askAndWait("MULTI", "RPUSH isolated removed stays", "LREM isolated 1 removed", "EXEC")
-	s.waitUntil(patience, func() bool { return got != "" })
+	s.waitUntil(clientTimeout, func() bool { return got != "" })
 	if s.violates("transaction", nil, got != "[isolated stays]") {
 		s.fail("transaction", nil, "a consumer that waits during a transaction at node %d gets %q", p.num, got)
 	}

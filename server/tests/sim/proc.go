@@ -11,7 +11,7 @@ import (
 	"github.com/disqo/disqo/replication"
 	"github.com/disqo/disqo/server/beanstalk"
 	"github.com/disqo/disqo/server/broker"
-	errorreply "github.com/disqo/disqo/server/fault"
+	errorreply "github.com/disqo/disqo/server/internal/fault"
 	"github.com/disqo/disqo/server/node"
 	"github.com/disqo/disqo/server/node/clock"
 	"github.com/disqo/disqo/server/node/peers"
@@ -36,10 +36,10 @@ type proc struct {
 	commands *session.Commands
 	tubes    *beanstalk.Service
 
-	broker  *broker.Broker
-	conns   []*conn
-	guests  []*guest
-	blocked []*coroutine // sessions that wait for other nodes
+	broker            *broker.Broker
+	conns             []*conn
+	forwardedSessions []*forwardedSession
+	blocked           []*coroutine // sessions that wait for other nodes
 
 	faults    faultLog
 	boot      int   // how often it was started; it identifies a run of the process
@@ -67,6 +67,9 @@ type proc struct {
 	voters     string  // in its nodes.conf
 	lacksSince int64   // since when it lacks a majority; 0: it has one
 	strangers  []*proc // nodes that it has forgotten, although others have not
+
+	roster      roster // nil if all nodes know the same members
+	predecessor *proc  // the node that had its address before, or nil
 
 	logged      bool // it has a log
 	policy      aof.Policy
@@ -111,6 +114,9 @@ func (p *proc) configure() {
 	s := p.s
 	p.disk, p.published = memfs.New(), map[int]int64{}
 	p.logged, p.policy = s.profile.drawLog(s.rng)
+	if s.net.hasRosters {
+		p.roster = roster{p: isMember}
+	}
 	p.zone = s.smallestZone()
 	p.segment = s.profile.segment
 	p.diskLag = s.rng.Int64N(s.profile.diskLag + 1)
@@ -153,7 +159,7 @@ func (p *proc) start() {
 		},
 		OnEnd:        func(e *store.Ended) { p.broker.JobEnded(e) },
 		Watched:      func(id *jobid.ID) bool { return p.broker.JobWatched(id) },
-		ScheduledJob: p.scheduledJob, OnLeader: p.wakeSessions, OnGuest: p.acceptGuest,
+		ScheduledJob: p.scheduledJob, OnLeader: p.wakeSessions, OnForwarded: p.acceptForwarded,
 		OnQuestion: p.acceptQuestion, ErrorText: errorreply.Text, Await: p.await,
 		Bus: &peers.Bus{
 			Name:      "sim",
@@ -179,6 +185,8 @@ func (p *proc) start() {
 	}
 	p.node = n
 	n.Shards.Observe(observer{&s.clients, p})
+	n.Shards.SetPolicy(s.sessionConfig().Get().JobPolicy())
+	n.Admission.SetFair(s.sessionConfig().Get().MaxMemoryFair)
 	p.serveSessions()
 	n.AOF.SetReclaim(p.num%2*25, 0) // the other nodes compact only on request, or on a full disk
 	if p.logged && !p.openLog() {

@@ -14,7 +14,7 @@ func (c *clients) addJob(p *proc, step *Step) {
 	w, a := &c.s.profile, step.Arg
 	j := c.add(&job{queue: c.queueName(mix(a, 20))})
 	j.body = fmt.Sprintf("%d-%s", j.number, strings.Repeat("x", int(mix(a, 33)%uint64(w.body))))
-	j.atMostOnce, j.keyWait = chance(w.atMostOnce, a, 24), patience // until its ADDJOB gets a reply
+	j.atMostOnce, j.keyWait = chance(w.atMostOnce, a, 24), clientTimeout // until its ADDJOB gets a reply
 	words := []string{[]string{"LPUSH", "RPUSH"}[mix(a, 37)%2], j.queue, j.body}
 	if j.atMostOnce || !chance(w.lists, a, 36) {
 		words = append([]string{"ADDJOB", j.queue, j.body, fmt.Sprint(step.For)}, c.drawAddOptions(j, a)...)
@@ -132,8 +132,8 @@ func (c *clients) noteAnswered(j *job) {
 	c.s.faults.jobAnswered()
 }
 
-// failIfAdded is fail for a promise that depends on the success of a job's ADDJOB, so it may have to wait for the reply. An ADDJOB
-// that fails deletes its copies before the producer hears of it.
+// failIfAdded reports a broken promise that depends on the success of a job's ADDJOB, so it may have to wait for the reply. An
+// ADDJOB that fails deletes its copies before the producer hears of it.
 func (c *clients) failIfAdded(kind string, j *job, format string, a ...any) {
 	text := fmt.Sprintf(format, a...)
 	j.onAnswer = func() { c.s.fail(kind, j, "%s", text) }

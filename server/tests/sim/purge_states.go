@@ -11,7 +11,7 @@ import (
 
 const latePurgeQueue = "late"
 
-// purgedState is a STATE of QPURGE: its name, and the states that a Sighting has for it.
+// purgedState is a STATE of QPURGE: its name, and the states that a ReplicaStatus has for it.
 type purgedState struct {
 	name   string
 	states []store.State
@@ -106,8 +106,8 @@ func (s *sim) mayHaveState(j *job, which purgedState, until int64) bool {
 }
 
 // sight returns what a running node says about a job.
-func (p *proc) sight(j *job) (seen store.Sighting, known bool) {
-	known = p.node.Searcher.Sight(&j.id, func(_ *store.Job, s store.Sighting) { seen = s })
+func (p *proc) sight(j *job) (seen store.ReplicaStatus, known bool) {
+	known = p.node.Searcher.Replica(&j.id, func(_ *store.Job, s store.ReplicaStatus) { seen = s })
 	return seen, known
 }
 

@@ -41,7 +41,7 @@ func (p *proc) ask(then func(reply string), words ...string) *conn {
 	return p.connect().askOnce(then, words...)
 }
 
-// askOnce is ask for a connection that is open.
+// askOnce sends a command, and hangs up after its reply or after clientTimeout.
 func (c *conn) askOnce(then func(reply string), words ...string) *conn {
 	c.onReply = func(reply string) {
 		c.hangUp()
@@ -50,12 +50,12 @@ func (c *conn) askOnce(then func(reply string), words ...string) *conn {
 		}
 	}
 	c.sendWords(words...)
-	c.p.s.in(patience, c.hangUp)
+	c.p.s.in(clientTimeout, c.hangUp)
 	return c
 }
 
-// askNow is ask for a check that looks at the node just before and after the command. It returns the reply, which is not sent yet,
-// or "" if the command has to wait.
+// askNow runs a command at once, for a check that looks at the node just before and after it. It returns the reply, which is not
+// sent yet, or "" if the command has to wait.
 func (p *proc) askNow(then func(reply string), words ...string) (reply string) {
 	cn := p.ask(then, words...)
 	cn.input = nil
@@ -74,7 +74,7 @@ func (p *proc) askNow(then func(reply string), words ...string) (reply string) {
 func (p *proc) askAndWait(commands ...string) (replies []string) {
 	s, cn := p.s, p.connect()
 	cn.send(commands...)
-	if !s.waitUntil(patience, func() bool { return len(cn.replies) == len(commands) }) || slices.ContainsFunc(cn.replies, isError) {
+	if !s.waitUntil(clientTimeout, func() bool { return len(cn.replies) == len(commands) }) || slices.ContainsFunc(cn.replies, isError) {
 		s.fail("answered", nil, "node %d answers %q with %q", p.num, commands, cn.replies)
 	}
 	cn.hangUp()
@@ -95,7 +95,7 @@ func (p *proc) ack(ids ...jobid.ID) {
 // awaitAcks waits until each ack has its reply, and the holders have heard of it. Before that, a crash may undo it.
 func (s *sim) awaitAcks() {
 	c := &s.clients
-	s.waitUntil(patience, func() bool {
+	s.waitUntil(clientTimeout, func() bool {
 		c.acking = slices.DeleteFunc(c.acking, (*conn).ended)
 		return len(c.acking) == 0
 	})
@@ -270,7 +270,8 @@ func (j *job) requestFor(c wire.Command, id jobid.ID, token int64) (found *reque
 		if !r.mayBe(c) || r.token != token || r.d.id != id {
 			continue
 		}
-		if found = r; r.repliedAt == 0 && r.effects == 0 && r.at.s.now < r.sentAt+patience {
+		found = r
+		if r.repliedAt == 0 && r.effects == 0 && r.at.s.now < r.sentAt+clientTimeout {
 			break
 		}
 	}

@@ -128,7 +128,7 @@ func TestPartlyDoneCommandReturnsItsCount(t *testing.T) {
 		s.advance(s.now + second)
 		cn := p.connect()
 		cn.send("AUTH worker secret", "NACK"+live+deleted, "QLEN mail", "NACK"+deleted)
-		require.True(t, s.waitUntil(patience, func() bool { return len(cn.replies) == 4 }))
+		require.True(t, s.waitUntil(clientTimeout, func() bool { return len(cn.replies) == 4 }))
 		require.Equal(t, []string{"1", "1"}, cn.replies[1:3], queues)
 		require.Contains(t, cn.replies[3], "-TRYAGAIN", queues)
 	}

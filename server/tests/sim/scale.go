@@ -127,7 +127,7 @@ func (m *measurement) localJobs() {
 	})
 	m.count("its GETJOB and ACKJOB", scaleJobs, func() int64 {
 		for i, p := range at {
-			_, err := p.node.Queues.Fetch([][]byte{fmt.Append(nil, "own", p.num)}, store.Taking{}, 1, &shards.AOFPos{}, func(*store.Job) bool { return true })
+			_, err := p.node.Queues.Fetch([][]byte{fmt.Append(nil, "own", p.num)}, store.FetchOptions{}, 1, &shards.AOFPos{}, func(*store.Job) bool { return true })
 			if acked, _ := p.node.Queues.AckAll([]queueing.Delivered{{ID: ids[i]}}, &shards.AOFPos{}); acked == 0 || err != nil {
 				s.fail("scale", nil, "a job is gone: %v", err)
 			}
@@ -194,8 +194,9 @@ func (m *measurement) remoteConsumers() {
 		s.advance(s.now + 2*second)
 		began, left, last := s.now, 1000, int64(0)
 		for ; left > 0 && s.now < began+10*minute; s.advance(s.now + 1) {
-			got, _ := to.node.Queues.Fetch([][]byte{[]byte("many")}, store.Taking{}, 100, &shards.AOFPos{}, func(j *store.Job) bool { return true })
-			if left -= got; got > 0 {
+			got, _ := to.node.Queues.Fetch([][]byte{[]byte("many")}, store.FetchOptions{}, 100, &shards.AOFPos{}, func(j *store.Job) bool { return true })
+			left -= got
+			if got > 0 {
 				last = s.now
 			}
 			to.scheduleTimers()
@@ -241,7 +242,8 @@ func (m *measurement) joiningNode() {
 		began := s.now
 		p := s.addNode()
 		for p.node.Peers.Reachable() < len(s.procs)-1 || !s.allLinked(p) {
-			if s.advance(s.now + 1); s.now > began+10*minute {
+			s.advance(s.now + 1)
+			if s.now > began+10*minute {
 				s.fail("scale", nil, "the other nodes have no links to a new node")
 			}
 		}
@@ -269,7 +271,7 @@ func (m *measurement) since(began, at int64) int64 {
 // wait blocks a consumer.
 func (m *measurement) wait(p *proc, queue string, got func(at int64)) {
 	w := &scaleWaiter{s: m.s, got: got}
-	if _, err := p.node.Queues.Block([][]byte{[]byte(queue)}, store.Taking{}, w); err != nil {
+	if _, err := p.node.Queues.Block([][]byte{[]byte(queue)}, store.FetchOptions{}, w); err != nil {
 		m.s.fail("scale", nil, "a consumer is refused: %v", err)
 	}
 	p.scheduleTimers()
@@ -292,7 +294,7 @@ func (w *scaleWaiter) Claim() bool {
 // Deliver implements store.Waiter.
 func (w *scaleWaiter) Deliver(*store.Job) { w.got(w.s.now) }
 
-// Await implements node.Waiter.
+// Await implements shards.Waiter.
 func (w *scaleWaiter) Await(shards.AOFPos) {}
 
 // Wake implements store.Waiter.

@@ -131,7 +131,11 @@ func (c *clients) checkRun(a *attempt) {
 		return
 	}
 	gap, since := a.run-last.run, min(a.run, last.run)-startTime-s.clockSkew()-scheduleEvery
-	fault := cmp.Or(s.faultAmong(s.procs, scheduleFaults, since), s.faultAtHolder(last.j, anyFault, since), s.faultAtHolder(j, anyFault, since))
+	kinds := scheduleFaults
+	if len(s.procs) > 2 && s.brokenLinks(since) == 1 {
+		kinds &^= breaking
+	}
+	fault := cmp.Or(s.faultAmong(s.procs, kinds, since), s.faultAtHolder(last.j, kinds&anyFault, since), s.faultAtHolder(j, kinds&anyFault, since))
 	if s.violates("run once", j, gap < scheduleEvery, fault) {
 		s.failAfterEvent("run once", j, "the schedule adds %v for a time %d ms after that of %v", j, gap, last.j)
 	}
@@ -156,12 +160,14 @@ func (c *clients) checkCounted(p *proc, m *wire.Schedule) {
 // endSchedule checks that the schedule has gone on after the faults, and deletes it.
 func (c *clients) endSchedule() {
 	s, lastRun := c.s, int64(0)
-	if c.schedule.ended = true; c.schedule.latest != nil {
+	c.schedule.ended = true
+	if c.schedule.latest != nil {
 		lastRun = c.schedule.latest.addedAt
 	}
 	if s.violates("each run", nil, s.now-lastRun > 2*scheduleEvery) {
 		s.fail("each run", nil, "the schedule has not run for %d ms", s.now-lastRun)
 	}
+	s.advance(s.now + second) // a declaration at the same moment might win
 	c.unschedule(scheduleName)
 }
 

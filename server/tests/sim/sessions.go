@@ -6,17 +6,18 @@ import (
 	"strings"
 	"time"
 
+	"github.com/disqo/disqo/replication/forward"
 	"github.com/disqo/disqo/server/acl"
 	"github.com/disqo/disqo/server/beanstalk"
 	"github.com/disqo/disqo/server/broker"
 	"github.com/disqo/disqo/server/command"
 	"github.com/disqo/disqo/server/command/schedules"
 	"github.com/disqo/disqo/server/config"
-	"github.com/disqo/disqo/server/forward"
 	"github.com/disqo/disqo/server/node"
 	"github.com/disqo/disqo/server/node/ask"
 	"github.com/disqo/disqo/server/resp"
 	"github.com/disqo/disqo/server/session"
+	"github.com/disqo/disqo/server/session/output"
 	"github.com/disqo/disqo/store"
 )
 
@@ -52,7 +53,7 @@ func (s *sim) addUser(name string, rules ...string) {
 
 // serveSessions is called when a process has its node.
 func (p *proc) serveSessions() {
-	p.broker, p.conns, p.guests = broker.Around(p.node, p.s.sessionConfig(), slog.New(slog.DiscardHandler)), nil, nil
+	p.broker, p.conns, p.forwardedSessions = broker.Around(p.node, p.s.sessionConfig(), slog.New(slog.DiscardHandler)), nil, nil
 	p.commands, _ = command.New(nil) // only a rename can fail
 	p.tubes = beanstalk.New(p.commands)
 }
@@ -68,7 +69,7 @@ func (p *proc) acceptQuestion(q *ask.Question) bool {
 	answer := func(request []byte) []byte {
 		client := &broker.Client{}
 		client.OnWake(func() {}, nil)
-		return session.AnswerInquiry(p.broker, p.commands, client, request)
+		return session.AnswerFanOut(p.broker, p.commands, client, request)
 	}
 	p.in(0, func() { p.spawn(func() { q.Answer(answer) }) })
 	return true
@@ -79,7 +80,7 @@ func (p *proc) wakeSessions() {
 	for _, c := range p.conns {
 		c.wake()
 	}
-	for _, g := range p.guests {
+	for _, g := range p.forwardedSessions {
 		g.wake()
 	}
 }
@@ -106,7 +107,8 @@ type routine struct {
 }
 
 func (r *routine) wake() {
-	if r.woken = r.running; r.running || r.over {
+	r.woken = r.running
+	if r.running || r.over {
 		return
 	}
 	r.running = true
@@ -126,7 +128,8 @@ func (r *routine) whenLogged(wait func() error, answer func() (more bool), due f
 			return // the process is about to end
 		}
 		more := answer()
-		if r.running = false; more || r.woken {
+		r.running = false
+		if more || r.woken {
 			r.wake()
 		} else if at := due(); at != 0 && at != r.alarm { // it may have passed during the wait
 			r.alarm = at
@@ -136,28 +139,29 @@ func (r *routine) whenLogged(wait func() error, answer func() (more bool), due f
 	r.p.in(r.p.diskLatency(), func() { r.p.spawn(end) }) // answer may run a command whose turn has come
 }
 
-// guest runs the commands that another node forwards.
-type guest struct {
+// forwardedSession runs the commands that another node forwards.
+type forwardedSession struct {
 	routine
-	s *session.Guest
+	s *session.Forwarded
 }
 
-func (p *proc) acceptGuest(stream *forward.Stream) (wake func()) {
-	g := &guest{routine: routine{p: p, life: p.boot}}
-	g.s = session.NewGuest(p.broker, p.commands, stream, g.wake)
+func (p *proc) acceptForwarded(stream *forward.Stream) (wake func()) {
+	g := &forwardedSession{routine: routine{p: p, life: p.boot}}
+	g.s = session.NewForwarded(p.broker, p.commands, stream, g.wake)
 	g.work = func() {
 		g.s.Work()
 		g.whenLogged(g.s.WaitLogged, g.answer, g.s.Due)
 	}
-	p.guests = append(p.guests, g)
+	p.forwardedSessions = append(p.forwardedSessions, g)
 	return g.wake
 }
 
-func (g *guest) answer() (more bool) {
-	if more = g.s.Answer(); g.s.Over() {
+func (g *forwardedSession) answer() (more bool) {
+	more = g.s.Answer()
+	if g.s.Over() {
 		g.over = true
 		g.s.Close()
-		g.p.guests = slices.DeleteFunc(g.p.guests, func(o *guest) bool { return o == g })
+		g.p.forwardedSessions = slices.DeleteFunc(g.p.forwardedSessions, func(o *forwardedSession) bool { return o == g })
 	}
 	return more
 }
@@ -189,10 +193,10 @@ func (p *proc) connect() *conn {
 	return c
 }
 
-// connectAs is connect for a user that addUser has added.
+// connectAs opens a connection as a user that addUser has added.
 func (p *proc) connectAs(user string) *conn {
 	c := p.connect()
-	c.s.SetLogin(broker.Login{Name: user, Password: acl.HashOf([]byte(password))})
+	c.s.Access.SetLogin(broker.Login{Name: user, Password: acl.HashOf([]byte(password))})
 	return c
 }
 
@@ -228,7 +232,7 @@ func (c *conn) run() {
 	}
 	s.Settle()
 	s.BeginBatch(time.Now())
-	s.Confirm(c.arrived)
+	s.Out.Confirm(c.arrived)
 	if s.Parked() && !s.Closing && !s.Halt() {
 		s.ExecuteParked()
 	}
@@ -246,13 +250,14 @@ func (c *conn) run() {
 
 func (c *conn) answer() (more bool) {
 	s := &c.s
-	ready := s.Ready()
-	if c.sent += uint64(len(ready)); !c.deaf && len(ready) > 0 {
+	ready := s.Out.Ready()
+	c.sent += uint64(len(ready))
+	if !c.deaf && len(ready) > 0 {
 		c.arrived = c.sent
 		c.receive(ready)
 		c.p.in(receiptTime, c.wake)
 	}
-	s.Sent(len(ready), session.BusyBytes)
+	s.Out.Sent(len(ready), output.BusyBytes)
 	if s.Settle() {
 		return true
 	}
@@ -281,7 +286,8 @@ func (c *conn) receive(b []byte) {
 		text, c.partial = replyText(c.partial)
 		c.p.s.writeAll("node %d replies %s", c.p.num, text)
 		c.p.s.hash.bytes([]byte(text))
-		if c.replies = append(c.replies, text); c.onReply != nil {
+		c.replies = append(c.replies, text)
+		if c.onReply != nil {
 			c.onReply(text)
 		}
 	}

@@ -41,7 +41,7 @@ func (c *clients) useSet(p *proc, arg uint64) {
 	if r.IntN(5) == 0 {
 		c.s.in(r.Int64N(50), cn.hangUp)
 	}
-	c.s.in(patience, cn.hangUp)
+	c.s.in(clientTimeout, cn.hangUp)
 }
 
 // drawChange draws commands that give a member a new score, or replace it with an element of a list.

@@ -73,7 +73,8 @@ func (m *listModel) drawSetPop(blocks bool) exchange {
 		command, member = "ZPOPMAX "+rankedSet, members[len(members)-1]
 	}
 	words := []string{rankedSet, member, strconv.Itoa(m.scores[member])}
-	if delete(m.scores, member); blocks {
+	delete(m.scores, member)
+	if blocks {
 		return exchange{"B" + command + " 0", arrayText(words)}
 	}
 	return exchange{command, arrayText(words[1:])}

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/disqo/disqo/server/rules"
+	"github.com/disqo/disqo/server/config/rules"
 )
 
 // In some seeds, the clients that work during the faults meet queue defaults and quotas, or are limited users in another database.

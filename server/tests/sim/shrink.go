@@ -77,7 +77,7 @@ func Explain(w io.Writer, o Options, timeout time.Duration) {
 	fmt.Fprintf(w, "\nrepeat with: %s\n", repeat)
 }
 
-// explainComparison is Explain for the comparison with one node, whose failure lists its commands.
+// explainComparison repeats the comparison with one node, and prints its failure and how to reproduce it.
 func explainComparison(w io.Writer, o Options) {
 	failure := runComparison(o).Failure
 	if failure == nil {
@@ -99,7 +99,8 @@ func ranges(list []int) string {
 		if i > 0 {
 			b.WriteByte(',')
 		}
-		if fmt.Fprint(&b, list[i]); j > i {
+		fmt.Fprint(&b, list[i])
+		if j > i {
 			fmt.Fprintf(&b, "-%d", list[j])
 		}
 		i = j + 1

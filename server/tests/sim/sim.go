@@ -116,7 +116,8 @@ func (o *Options) span() time.Duration {
 
 func newSim(o Options) *sim {
 	if o.Nodes == 0 {
-		if o.Nodes = defaultNodes; mix(o.Seed)%2 == 0 {
+		o.Nodes = defaultNodes
+		if mix(o.Seed)%2 == 0 {
 			o.Nodes = 2 + int(mix(o.Seed, 1)%6)
 		}
 	}
@@ -173,11 +174,23 @@ func (s *sim) failAfterEvent(kind string, j *job, format string, a ...any) {
 
 // run runs the whole simulation: the plan, then the checks that need a cluster without faults.
 func (s *sim) run() {
-	if s.o.Check == modelCheck {
+	switch s.o.Check { // these have their own nodes
+	case modelCheck, lossCheck:
 		s.compareWithOneNode()
 		return
-	}
-	if s.o.Check == tubeCheck || s.o.Check == tubeFailoverCheck {
+	case productionCheck, jobDefaultsCheck, silentNodeCheck:
+		s.compareProduction()
+		return
+	case countsCheck:
+		s.probeTenant()
+		return
+	case keptCheck, safeCheck, progressCheck, workCheck, replyCheck:
+		s.operate()
+		return
+	case drainsCheck, refusesCheck, reopensCheck, fairShareCheck:
+		s.fillAndDrain()
+		return
+	case tubeCheck, tubeFailoverCheck:
 		s.compareTubes()
 		return
 	}
@@ -219,8 +232,8 @@ func (s *sim) run() {
 	s.awaitAcks()
 	s.requireMajority(false) // the probes leave too few nodes
 	s.restartAll()
+	s.waitForCopies()
 	s.loseZone()
-	s.replaceAll()
 	s.drain()
 	s.result.Simulated = s.elapsed()
 	s.checkLost()
@@ -247,10 +260,12 @@ func (s *sim) advance(at int64) {
 		if !ok {
 			break
 		}
-		if s.result.Events++; e.at > s.now {
+		s.result.Events++
+		if e.at > s.now {
 			s.now, s.atOnce = e.at, 0
 		}
-		if s.atOnce++; s.atOnce > maxAtOnce*s.o.Nodes {
+		s.atOnce++
+		if s.atOnce > maxAtOnce*s.o.Nodes {
 			s.fail("endless", nil, "%d events in the same millisecond", s.atOnce)
 		}
 		e.do()

@@ -16,6 +16,7 @@ import (
 var (
 	simSeed  = flag.Uint64("sim.seed", 1, "TestSeed: the seed; TestSeeds: the first seed, or 0 for new seeds")
 	simCount = flag.Int("sim.count", 2, "TestSeeds: number of seeds")
+	simAll   = flag.Bool("sim.all", false, "TestSeeds: go on after a failure, and list the seeds that fail without explaining them")
 	simTime  = flag.Duration("sim.time", 0, "simulated time of load and faults; default 10m with -sim.seed, otherwise 1m")
 	simNodes = flag.Int("sim.nodes", 5, "number of nodes at the start")
 	simOnly  = flag.String("sim.only", "", "TestSeed: run only these steps of the plan, for example 1-3,7")
@@ -23,12 +24,17 @@ var (
 )
 
 func TestMain(m *testing.M) {
-	debug.SetGCPercent(400) // simulations make much garbage and keep little
+	if os.Getenv("GOGC") == "" {
+		debug.SetGCPercent(400) // simulations make much garbage and keep little
+	}
 	flag.Parse()
 	chosen := false
 	flag.Visit(func(f *flag.Flag) { chosen = chosen || f.Name == "sim.seed" })
 	if !chosen && *simTime == 0 {
 		*simTime = time.Minute // CI also runs these seeds at full length
+	}
+	if chosen {
+		useHugePages()
 	}
 	m.Run()
 }
@@ -43,9 +49,14 @@ func TestSeeds(t *testing.T) {
 	if o.Seed == 0 {
 		o.Seed = uint64(time.Now().UnixNano()) / 1000
 	}
-	total := Many(t.Context(), o, *simCount, runtime.GOMAXPROCS(0), func(*Total) {})
+	total := manyWhile(t.Context(), o, *simCount, runtime.GOMAXPROCS(0), func(r *Result, _ *Total) bool {
+		if r.Failure != nil {
+			t.Errorf("seed %d fails: %v", r.Seed, r.Failure)
+		}
+		return r.Failure == nil || *simAll
+	})
 	t.Logf("from seed %d: %v\n%v", o.Seed, total, total.Checks)
-	if total.Failed != nil {
+	if total.Failed != nil && !*simAll {
 		o.Seed = total.Failed.Seed
 		var b strings.Builder
 		Explain(&b, o, explainTime)

@@ -65,7 +65,8 @@ func (s *sim) probeKeptKeys(at *proc) {
 // waitForLinks waits until all nodes run and have links to each other, and then for the news about that.
 func (s *sim) waitForLinks() {
 	for until := s.now + stopTimeout + settleTime; !s.faults.allConnected(); {
-		if s.advance(s.now + 10); s.now > until {
+		s.advance(s.now + 10)
+		if s.now > until {
 			s.fail("links", nil, "the nodes have no links to each other %d ms after they were stopped", stopTimeout+settleTime)
 		}
 	}

@@ -18,8 +18,7 @@ const (
 	tenantDefaults = "TTL 5000 RETRY 900 MAXTRIES 5 BACKOFF 800 800 KEEP 1000" // none of these times ends during the checks
 
 	tenantFaults = 2
-	totalsTime   = 3 * second // by which totals may lag
-	quotaTime    = 5 * second // the same for quotas
+	totalsTime   = 3 * second // by which totals and quotas may lag
 )
 
 // tenantProbe has the cluster and the queues of these checks.
@@ -106,7 +105,7 @@ func (q *tenantQueue) add() string {
 func (t *tenantProbe) finish(q *tenantQueue) {
 	id := q.leased[0]
 	t.change("ACKJOB " + id + " RESULT of-" + id)
-	t.advance(t.now + quotaTime)
+	t.advance(t.now + totalsTime)
 	t.change(q.add())
 	q.leased, q.finished, q.queued = q.leased[1:], append(q.finished, id), q.queued+1
 }
@@ -134,7 +133,6 @@ func (t *tenantProbe) checkAll() {
 			t.checkCounts(p, q)
 		}
 	}
-	t.advance(t.now + quotaTime - totalsTime)
 	for _, p := range t.running() {
 		t.expect("access", p, "ACKJOB "+t.foreign, "-NOPERM")
 		for _, q := range t.queues {

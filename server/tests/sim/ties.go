@@ -59,7 +59,7 @@ func (p *proc) ownTiedLeases() (leases []wire.TiedLease) {
 func (s *sim) hasClosed(name wire.Consumer) bool {
 	for _, p := range s.procs {
 		if p.alive && name.IsAt(p.node.Self.StartID) {
-			isOpen := slices.ContainsFunc(p.conns, func(c *conn) bool { return c.s.Consumer() == name })
+			isOpen := slices.ContainsFunc(p.conns, func(c *conn) bool { return c.s.Consumer.Name() == name })
 			return !isOpen && p.node.Consumers.EndOf(name) != consumers.SentAway
 		}
 	}

@@ -114,12 +114,13 @@ func (c *clients) useTubes(p *proc, arg uint64) {
 		case "RESERVED", "FOUND":
 			c.checkNumber(c.byBody[words[3]], words[1])
 		}
-		if t.noteReply(reply); len(cn.replies) >= len(greeting) {
+		t.noteReply(reply)
+		if len(cn.replies) >= len(greeting) {
 			c.s.in(t.rng.Int64N(2)*t.rng.Int64N(2*second), next)
 		}
 	}
 	cn.send(greeting...)
-	c.s.in(t.rng.Int64N(patience), cn.hangUp)
+	c.s.in(t.rng.Int64N(clientTimeout), cn.hangUp)
 }
 
 // checkNumber checks that a job has one number, even if its put was forwarded again, and that no other job has it.

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/disqo/disqo/server/beanstalk"
-	"github.com/disqo/disqo/server/session"
+	"github.com/disqo/disqo/server/session/output"
 )
 
 const crlf = "\r\n"
@@ -38,10 +38,10 @@ func (c *tubeConn) ask(check string, requests ...string) []string {
 	return c.await(check, requests...)
 }
 
-// await is ask for requests that were sent.
+// await waits for the replies to requests that were sent. The check fails if they take longer than clientTimeout.
 func (c *tubeConn) await(check string, requests ...string) (replies []string) {
 	s := c.p.s
-	if !s.waitUntil(patience, func() bool { return len(c.replies) >= len(requests) }) {
+	if !s.waitUntil(clientTimeout, func() bool { return len(c.replies) >= len(requests) }) {
 		s.fail(check, nil, "node %d answers %q only with %q; %s", c.p.num, requests, c.replies, s.describeLeaders())
 	}
 	replies, c.replies = c.replies, nil
@@ -57,7 +57,8 @@ func (c *tubeConn) run() {
 	}
 	for len(c.unread) > 0 && !s.Closing && !s.Halt() {
 		step := c.stalk.Next(c.unread)
-		if c.unread = c.unread[step.Used:]; step.Command != nil {
+		c.unread = c.unread[step.Used:]
+		if step.Command != nil {
 			s.Execute(step.Command)
 		}
 	}
@@ -67,7 +68,7 @@ func (c *tubeConn) run() {
 
 func (c *tubeConn) answer() (more bool) {
 	s := &c.s
-	c.receive(string(c.stalk.TakeReplies(session.BusyBytes)))
+	c.receive(string(c.stalk.TakeReplies(output.BusyBytes)))
 	if c.stalk.Settle(c.eof) {
 		return true
 	}
@@ -96,7 +97,8 @@ func (c *tubeConn) receive(text string) {
 		reply := strings.Join(strings.Fields(line+" "+data), " ")
 		c.p.s.writeAll("node %d replies %s", c.p.num, reply)
 		c.p.s.hash.bytes([]byte(reply))
-		if c.replies = append(c.replies, reply); c.onReply != nil {
+		c.replies = append(c.replies, reply)
+		if c.onReply != nil {
 			c.onReply(reply)
 		}
 	}

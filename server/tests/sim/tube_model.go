@@ -56,7 +56,8 @@ func (s *sim) compareTubes() {
 	m.start()
 	for round := range int64(tubeRounds) {
 		m.advance(firstRound + round*tubeRoundPeriod)
-		if m.runRound(); round%3 == 1 {
+		m.runRound()
+		if round%3 == 1 {
 			m.loseLeader()
 		}
 	}
@@ -171,7 +172,7 @@ func (m *tubeComparison) compare(c *tubeTwin, requests ...string) string {
 	return m.compareReplies(c, requests...)
 }
 
-// compareReplies is compare for requests that were sent.
+// compareReplies checks that a cluster and a single node reply alike to requests that were sent.
 func (m *tubeComparison) compareReplies(c *tubeTwin, requests ...string) string {
 	want, got := m.replies(m.one, c.one, requests), m.replies(m.cluster, c.cluster, requests)
 	for i, request := range requests {

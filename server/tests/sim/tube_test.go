@@ -63,3 +63,45 @@ func TestKickJustBeforeFailover(t *testing.T) {
 		m.advance(m.cluster.now + takeoverTime)
 	})
 }
+
+// Delayed jobs keep their order when the node that has adopted them stops, and hands them over or loads them again.
+func TestDelaysKeepTheirOrderAfterAdoption(t *testing.T) {
+	t.Parallel()
+	compareCase(t, func(m *tubeComparison, c *tubeTwin, leader *proc) {
+		s := m.cluster
+		for i := range 10 {
+			m.compare(c, fmt.Sprint("put 0 1000 10 4\r\njob", i))
+		}
+		m.hangUp(c)
+		m.hangUp(m.twins[0])
+		s.faults.wipe(leader, second)
+		for _, p := range s.procs {
+			m.advance(s.now + 10*second)
+			s.faults.stop(p, second, p.start)
+		}
+		m.advance(s.now + 10*second)
+		m.twins[0] = m.connect(nil)
+		m.compareOrder()
+	})
+}
+
+// The leader denies an unknown job only if the nodes that are down cannot have all its copies.
+func TestUnknownJobOfATubeWhileNodesAreDown(t *testing.T) {
+	t.Parallel()
+	withTies(t, 5, func(c tieCase) {
+		expect := func(reply string) {
+			t.Helper()
+			for _, request := range []string{"peek 77", "stats-job 77", "delete 77", "kick-job 77"} {
+				require.Equal(t, []string{reply}, c.leader.connectToTubes().ask(consumerCheck, request), request)
+			}
+		}
+		c.faults.kill(c.home, 10*minute)
+		c.pass(takeoverTime)
+		expect("NOT_FOUND")
+		c.faults.kill(c.other, 10*second)
+		c.pass(2 * second)
+		expect("INTERNAL_ERROR")
+		c.pass(10*second + settleTime)
+		expect("NOT_FOUND")
+	})
+}

@@ -61,7 +61,8 @@ func (c *clients) checkTaken(j *job, by jobid.ID) {
 		ended = min(ended, other.goneAt-1)
 	}
 	if other.reserved > 0 { // if its ADDJOB has no reply, nobody knows since when it has the key
-		if ended = max(ended, other.reserved+second); !other.answered {
+		ended = max(ended, other.reserved+second)
+		if !other.answered {
 			ended = never
 		}
 	}
@@ -112,7 +113,8 @@ func (c *clients) checkOnlyOne(j *job) {
 	if j.key == "" {
 		return
 	}
-	if j.keyWait = c.s.now - j.added; j.reserved > 0 {
+	j.keyWait = c.s.now - j.added
+	if j.reserved > 0 {
 		j.reserved += j.keyWait // FOR begins when the job gets its key
 	}
 	for _, o := range c.byKey[j.key] {

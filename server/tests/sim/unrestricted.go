@@ -13,16 +13,24 @@ import (
 // The comparison needs commands whose replies are certain. After it, the cluster alone gets commands without that restriction: any
 // options, any order in a transaction, late commands of former consumers, from all clients at once and at any time, while a node fails.
 // Then only invariants are checked: those of the nodes, that each command gets a reply, that a limited user sees no other queue, and
-// that no job ends up in two queues.
+// that no job is lost or ends up in two queues.
 
-const unrestrictedBursts = 20
+const (
+	unrestrictedBursts = 25
+
+	// bothLimits limits a queue and its groups, which a random QSET seldom does.
+	bothLimits = "a:limited|b:limited ACTIVE,2|RATE,1,1|BREAKER,2,5 ORDERED|GROUPACTIVE,1|GROUPRATE,1,1"
+)
 
 // foreignQueue matches the queues in a reply that the tenant may not access.
 var foreignQueue = regexp.MustCompile(`[[ ](db1:)?b:[a-z]+`)
 
 func (m *comparison) runUnrestricted() {
 	s := m.cluster
-	m.unrestricted, m.log = true, nil
+	m.log, m.ledger = nil, ledger{ended: map[string]bool{}}
+	m.recordExpiries()
+	m.compare(m.clients[0], m.fill(m.clients[0], "QSET", bothLimits))
+	m.unrestricted = true
 	faultAt := m.rng.IntN(unrestrictedBursts)
 	owed := map[*conn]int{} // how many replies each connection must get
 	for burst := range unrestrictedBursts {
@@ -37,6 +45,7 @@ func (m *comparison) runUnrestricted() {
 			op := drawFrom(m.rng, []Op{opKill, opPowerLoss, opFreeze, opStop, opPartition})
 			step := Step{At: s.now, Op: op, Node: m.rng.IntN(len(s.procs)), For: m.rng.Int64N(2 * nodeTimeout), Arg: m.rng.Uint64() &^ 1}
 			m.log = append(m.log, step.String())
+			m.ledger.crashed = op == opKill || op == opPowerLoss
 			s.faults.do(&step, s.procs[step.Node])
 		}
 		s.advance(s.now + m.rng.Int64N(drawFrom(m.rng, []int64{spreadTime, 2 * second})))
@@ -44,24 +53,38 @@ func (m *comparison) runUnrestricted() {
 	s.advance(s.now + 2*nodeTimeout)
 	s.waitForLinks()
 	for _, c := range m.clients {
-		answered := s.waitUntil(patience, func() bool { return c.cluster.ended() || len(c.cluster.replies) == owed[c.cluster] })
+		answered := s.waitUntil(clientTimeout, func() bool { return c.cluster.ended() || len(c.cluster.replies) == owed[c.cluster] })
 		m.requireInvariant("answered", answered, fmt.Sprintf("node %d has sent %d of %d replies", c.cluster.p.num, len(c.cluster.replies), owed[c.cluster]))
 	}
+	m.checkLosses()
 	m.checkQueuedOnce()
 }
 
 // sendUnrestricted sends a command or a transaction, and returns the number of commands.
 func (m *comparison) sendUnrestricted(c *twin) int {
 	commands := []argv{m.draw(c, anywhere)}
-	if m.rng.IntN(4) == 0 {
+	switch m.rng.IntN(4) {
+	case 0: // random options are often refused, which would leave few jobs to lose
+		commands[0] = m.fill(c, "ADDJOB", "$queue $body 0 RETRY,1? DELAY,4? GROUP,g1?")
+	case 1:
 		commands = []argv{{"MULTI"}}
 		for range 1 + m.rng.IntN(5) {
 			commands = append(commands, m.draw(c, inMulti))
 		}
 		commands = append(commands, argv{"EXEC"})
 	}
+	var answered []func(reply)
+	for _, cmd := range commands {
+		answered = append(answered, m.record(c, cmd))
+	}
+	missing := len(commands)
 	c.cluster.onBytes = func(b []byte) {
 		r, _ := parseReply(b)
+		missing--
+		if missing == 0 {
+			m.note(c, fmt.Sprint("gets ", r, " for ", commands))
+			passReply(r, answered)
+		}
 		m.noteUnrestricted(c, commands[0], r)
 	}
 	m.note(c, fmt.Sprint(commands))
@@ -69,6 +92,19 @@ func (m *comparison) sendUnrestricted(c *twin) int {
 		c.cluster.sendWords(m.cluster.spell(cmd.withTimeout())...)
 	}
 	return len(commands)
+}
+
+// passReply gives a single command its reply, or each command between MULTI and EXEC its part of the reply to EXEC.
+func passReply(r reply, to []func(reply)) {
+	if len(to) == 1 || r.parts == nil {
+		for _, answered := range to {
+			answered(r)
+		}
+		return
+	}
+	for i, part := range r.parts {
+		to[1+i](part)
+	}
 }
 
 // withTimeout limits a command that may rightly wait for ever.
@@ -91,7 +127,7 @@ func (m *comparison) noteUnrestricted(c *twin, cmd argv, r reply) {
 	if cmd.is("GETJOB") {
 		for _, job := range r.parts {
 			m.nameDelivery(m.cluster, job.parts, true)
-			m.delivered = append(m.delivered, job.parts[1].text)
+			m.delivered, c.taken = append(m.delivered, job.parts[1].text), append(c.taken, job.parts[1].text)
 		}
 		return
 	}
@@ -128,8 +164,8 @@ func (s *sim) queuedTwice() (twice []jobid.ID) {
 	return twice
 }
 
-func (m *comparison) requireInvariant(check string, holds bool, otherwise string) {
-	if m.s.violates(check, nil, !holds) {
+func (m *comparison) requireInvariant(check string, holds bool, otherwise string, excuses ...excuse) {
+	if m.s.violates(check, nil, !holds, excuses...) {
 		m.cluster.fail(check, nil, "%s, after these commands:\n%s", otherwise, strings.Join(m.log, "\n"))
 	}
 }

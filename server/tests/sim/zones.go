@@ -6,7 +6,7 @@ import (
 )
 
 // In some simulations the nodes have zones. The copies of a job must be in as many of them as possible, when its ADDJOB gets
-// a reply and after a repair (replaced.go). So the loss of a zone loses no job that should have more than one copy.
+// a reply and after a repair (repair.go). So the loss of a zone loses no job that should have more than one copy.
 
 // smallestZone returns the zone for a new node: that with the fewest nodes.
 func (s *sim) smallestZone() (smallest string) {
@@ -107,7 +107,6 @@ func (s *sim) loseZone() {
 	if s.runningZones() < 2 {
 		return
 	}
-	s.waitForCopies()
 	zone := s.procs[mix(s.o.Seed, 91)%uint64(len(s.procs))].zone
 	s.checkZoneLoss(zone, func(j *job) bool { return j.repl > 1 }, func(j *job) excuse {
 		return cmp.Or(flushedCopy.when(j.flushed), j.mayBeLost())

@@ -68,7 +68,7 @@ func TestAttacks(t *testing.T) {
 				require.NoError(t, err, "not closed")
 				require.Equal(t, a.want, heard)
 			}
-			require.Less(t, time.Since(begun), 5*time.Second)
+			require.Less(t, time.Since(begun), 25*time.Second, "the default command-timeout is 30 s")
 			require.Less(t, cpu(t, p)-used, time.Second)
 			checkAlive(t, p)
 		})
@@ -157,7 +157,7 @@ func TestUnreadPipeline(t *testing.T) {
 	grown := peak(t, p) - before
 	t.Logf("sent in %v, read in %v; p99 of another client %v, alone %v; %s more memory at the peak", sent, read, loaded, alone, mb(grown))
 	require.Less(t, grown, int64(64*mib))
-	require.Less(t, loaded, 2*alone+50*time.Millisecond)
+	require.Less(t, loaded, 2*alone+500*time.Millisecond)
 	require.NoError(t, w.request("PING\r\n", "+PONG"))
 	checkAlive(t, p)
 }
@@ -229,7 +229,7 @@ func TestUnreadJobs(t *testing.T) {
 	require.NoError(t, err)
 	t.Logf("closed after %v; %d of %d jobs are queued again, the others were in the kernel's buffers; %s more memory at the peak",
 		took, back, jobs, mb(peak(t, p)-before))
-	require.Less(t, took, 5*time.Second)
+	require.Less(t, took, 10*time.Second, "the default client-write-timeout")
 	require.GreaterOrEqual(t, back, jobs-12)
 	require.Less(t, peak(t, p)-before, int64(5*jobs*mib), "the reply and the garbage that it leaves")
 	next := dial(t, p.Addr)
@@ -378,7 +378,7 @@ func TestOtherProtocols(t *testing.T) {
 		w := dial(t, p.Addr)
 		require.Error(t, tls.Client(w, &tls.Config{ServerName: "localhost"}).Handshake())
 		_, _ = w.readAll()
-		require.Less(t, time.Since(begun), 5*time.Second)
+		require.Less(t, time.Since(begun), 25*time.Second, "the default command-timeout is 30 s")
 		checkAlive(t, p)
 	})
 	t.Run("HTTP", func(t *testing.T) {

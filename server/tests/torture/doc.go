@@ -18,6 +18,6 @@
 // mostly wait run at the same time. TORTURE_PROCS=1 gives the broker one processor, and TORTURE_SEED repeats random
 // choices.
 //
-// Package server/resp tests the grammar of the protocol, package server tests what the commands do, and package bench
+// Package server/resp tests the grammar of the protocol, package server tests what the commands do, and bench/torture
 // measures speed.
 package torture

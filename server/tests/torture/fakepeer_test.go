@@ -335,7 +335,7 @@ func TestPeerWithExtremeValues(t *testing.T) {
 	servertest.Until(t, "the broker gives jobs away", waitTimeout, func() bool { return l.received(wire.KindYourJob) >= jobs/4 })
 	given := l.received(wire.KindYourJob)
 	t.Logf("NEEDJOBS for 2^32-1 of %d jobs: it gave %d away", jobs, given)
-	require.LessOrEqual(t, given, store.MostGiven)
+	require.LessOrEqual(t, given, store.MaxGiven)
 	p.send(t, (&message{kind: wire.KindNeedJobs, queue: "mine", count: 0}).frame())
 	p.sync(t)
 	_ = p.Close()

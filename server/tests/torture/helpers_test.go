@@ -21,6 +21,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/disqo/disqo/server/resp/respconn"
 	"github.com/disqo/disqo/server/tests/servertest"
 )
 
@@ -159,7 +160,7 @@ func checkAlive(t *testing.T, p *servertest.Process) {
 // conn is a connection whose methods return errors, so that any goroutine can use it.
 type conn struct {
 	*net.TCPConn
-	r *bufio.Reader
+	resp *respconn.Conn
 }
 
 func connect(addr string) (*conn, error) {
@@ -171,7 +172,7 @@ func connect(addr string) (*conn, error) {
 	if err := tcp.SetDeadline(time.Now().Add(2 * waitTimeout)); err != nil {
 		return nil, err
 	}
-	return &conn{TCPConn: tcp, r: bufio.NewReader(tcp)}, nil
+	return &conn{TCPConn: tcp, resp: respconn.New(tcp, waitTimeout)}, nil
 }
 
 // dial is connect for the goroutine of the test. The connection is closed at the end of the test.
@@ -190,7 +191,7 @@ func connectMany(t *testing.T, addr string, n int) []*conn {
 	err := parallel(8, func(g int) (err error) {
 		for i := g; i < n && err == nil; i += 8 {
 			if all[i], err = connect(addr); err == nil {
-				all[i].r = bufio.NewReaderSize(all[i], 256)
+				all[i].resp.In = bufio.NewReaderSize(all[i], 256)
 			}
 		}
 		return err
@@ -217,7 +218,7 @@ func (w *conn) reset() {
 
 // readLine reads a line, and returns it without CRLF.
 func (w *conn) readLine() (string, error) {
-	b, err := w.r.ReadSlice('\n')
+	b, err := w.resp.In.ReadSlice('\n')
 	return strings.TrimSuffix(string(b), "\r\n"), err
 }
 
@@ -238,21 +239,22 @@ func (w *conn) expect(want string) error {
 
 // readJobs reads the reply to GETJOB, and returns the IDs and bodies of its jobs.
 func (w *conn) readJobs() (ids, bodies []string, err error) {
-	head, err := w.readLine()
+	reply, err := w.resp.Value()
 	if err != nil {
 		return nil, nil, err
 	}
-	n, err := strconv.Atoi(strings.TrimPrefix(head, "*"))
-	if err != nil || head[0] != '*' {
-		return nil, nil, fmt.Errorf("not a list of jobs: %q", head)
+	jobs, ok := reply.([]any)
+	if !ok {
+		return nil, nil, fmt.Errorf("not a list of jobs: %.64q", reply)
 	}
-	for range max(n, 0) {
-		if head, err = w.readLine(); err != nil || head != "*3" {
-			return nil, nil, fmt.Errorf("not a job: %q, %w", head, err)
+	for _, job := range jobs {
+		fields, _ := job.([]any)
+		if len(fields) != 3 {
+			return nil, nil, fmt.Errorf("not a job: %.64q", job)
 		}
 		var parts [3]string
 		for i := range parts {
-			if parts[i], err = w.readBulk(); err != nil {
+			if parts[i], err = bulkText(fields[i]); err != nil {
 				return nil, nil, err
 			}
 		}
@@ -262,22 +264,24 @@ func (w *conn) readJobs() (ids, bodies []string, err error) {
 }
 
 func (w *conn) readBulk() (string, error) {
-	head, err := w.readLine()
+	reply, err := w.resp.Value()
 	if err != nil {
 		return "", err
 	}
-	n, err := strconv.Atoi(strings.TrimPrefix(head, "$"))
-	if err != nil || n < 0 {
-		return "", fmt.Errorf("not a bulk: %q", head)
+	return bulkText(reply)
+}
+
+func bulkText(reply any) (string, error) {
+	b, _ := reply.([]byte)
+	if b == nil {
+		return "", fmt.Errorf("not a bulk: %.64q", reply)
 	}
-	b := make([]byte, n+2)
-	_, err = io.ReadFull(w.r, b)
-	return string(b[:n]), err
+	return string(b), nil
 }
 
 // readAll reads until the server closes the connection. A reset counts as closed too.
 func (w *conn) readAll() (string, error) {
-	b, err := io.ReadAll(w.r)
+	b, err := io.ReadAll(w.resp.In)
 	if errors.Is(err, syscall.ECONNRESET) {
 		err = nil
 	}

@@ -241,7 +241,8 @@ func checkHistory(history []porcupine.Operation) (porcupine.CheckResult, string)
 	fmt.Fprintf(&b, "%d of %d commands have a valid order; the last of them:\n", len(best), len(history))
 	done := map[int]bool{}
 	for i, id := range best {
-		if done[id] = true; i >= len(best)-20 {
+		done[id] = true
+		if i >= len(best)-20 {
 			show(history[id])
 		}
 	}

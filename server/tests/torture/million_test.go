@@ -67,7 +67,7 @@ func TestMillionJobs(t *testing.T) {
 
 // client adds its share of the jobs in batches. It also consumes jobs of all clients, until all are acknowledged.
 func (m *million) client(w *conn, g int) error {
-	w.r.Reset(w)
+	w.resp.In.Reset(w)
 	share := millionJobs / millionClients
 	for first := g * share; first < (g+1)*share; first += millionBatch {
 		if err := m.add(w, first); err != nil {
@@ -163,7 +163,7 @@ func TestStopUnderLoad(t *testing.T) {
 	m := stopped.FindStringSubmatch(p.Log())
 	require.NotNil(t, m, "%s", p.Log())
 	t.Logf("stopped within %v; %d jobs sent, %d replies, %s jobs added", took, sent.Load(), answered.Load(), m[1])
-	require.Less(t, took, 5*time.Second)
+	require.Less(t, took, 10*time.Second, "it must not wait for shutdown-timeout")
 	require.LessOrEqual(t, answered.Load(), sent.Load())
 	require.Equal(t, m[1], fmt.Sprint(answered.Load()), "the server sent one reply for each added job")
 }

@@ -128,7 +128,7 @@ func TestTransactionTooLong(t *testing.T) {
 
 // With "printf commands | nc", the client gets all replies before the server closes the connection.
 func TestHalfClose(t *testing.T) {
-	p := start(t, "--command-timeout", "1")
+	p := start(t, "--command-timeout", "600")
 	for _, c := range []struct{ name, in, want string }{
 		{"nothing", "", ""},
 		{"one", "PING\r\n", "+PONG\r\n"},
@@ -149,11 +149,11 @@ func TestHalfClose(t *testing.T) {
 				_ = w.CloseWrite()
 				written <- err
 			}()
-			heard, err := io.ReadAll(w.r)
+			heard, err := io.ReadAll(w.resp.In)
 			require.NoError(t, err)
 			require.NoError(t, <-written)
 			require.True(t, c.want == string(heard), "%d bytes, expected %d: %.200q", len(heard), len(c.want), heard)
-			require.Less(t, time.Since(begun), time.Second, "the connection ends at once, not after a timeout")
+			require.Less(t, time.Since(begun), waitTimeout, "the connection ends at once, not after a timeout")
 		})
 	}
 	c := p.Dial(t)
@@ -259,6 +259,6 @@ func TestGetJobTimesOutInPipeline(t *testing.T) {
 		require.GreaterOrEqual(t, time.Since(begun), time.Duration(i+1)*49*time.Millisecond)
 	}
 	require.NoError(t, w.request("PING\r\n", "+PONG"))
-	require.Less(t, time.Since(begun), 3*time.Second)
+	require.Less(t, time.Since(begun), 9*time.Second, "timeouts are not rounded up to seconds")
 	checkAlive(t, p)
 }

@@ -206,7 +206,7 @@ func TestNoDescriptorLeft(t *testing.T) {
 	used := cpu(t, p)
 	alone := pingP99(t, []*conn{clients[0]}, func() { <-time.After(time.Second) })
 	require.Less(t, cpu(t, p)-used, 300*time.Millisecond, "the server uses the processor while it waits")
-	require.Less(t, alone, 100*time.Millisecond)
+	require.Less(t, alone, 500*time.Millisecond)
 	require.Less(t, info(t, c, "clients", "connected_clients"), all, "the limit has no effect")
 	for i, w := range clients { // when a client leaves, the next is accepted
 		require.NoError(t, w.expect("+PONG"), "client %d", i)

@@ -75,13 +75,14 @@ func classSize(c int) int {
 
 // ChunkSize returns how many bytes a body of n bytes takes.
 func ChunkSize(n int) int {
+	step := 1 << minShift // between the sizes of the classes around n
 	switch {
-	case n == 0:
-		return 0
 	case n > maxShared:
 		return n
+	case n > linearClasses<<minShift:
+		step = 1 << (bits.Len(uint(n-1)) - 4) // an eighth of the power of two below n
 	}
-	return classSize(classOf(n))
+	return (n + step - 1) &^ (step - 1)
 }
 
 // Alloc returns a ref and n bytes of memory, which the caller fills.

@@ -104,3 +104,12 @@ func TestVerifyFindsDamage(t *testing.T) {
 		require.ErrorContains(t, err, "page 0")
 	}
 }
+
+func TestChunkSizeIsThatOfTheClass(t *testing.T) {
+	t.Parallel()
+	require.Zero(t, ChunkSize(0))
+	for n := 1; n <= maxShared; n++ {
+		require.Equal(t, classSize(classOf(n)), ChunkSize(n), n)
+	}
+	require.Equal(t, maxShared+1, ChunkSize(maxShared+1))
+}

@@ -84,7 +84,8 @@ func (l *Line) insert(k, i int, h uint32) {
 	if b.from > 0 && len(b.mem) == cap(b.mem) {
 		b.mem, b.from = b.mem[:copy(b.mem, b.jobs())], 0
 	}
-	if b.mem = append(b.mem, h); b.from+i < len(b.mem)-1 {
+	b.mem = append(b.mem, h)
+	if b.from+i < len(b.mem)-1 {
 		jobs := b.jobs()
 		copy(jobs[i+1:], jobs[i:])
 		jobs[i] = h
@@ -121,7 +122,8 @@ func (l *Line) split(k, i int) (int, int) {
 
 // count notes that block k has n more jobs.
 func (l *Line) count(k, n int) {
-	if l.len += n; k < l.seen {
+	l.len += n
+	if k < l.seen {
 		l.seenAfter += n
 	}
 }

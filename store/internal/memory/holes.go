@@ -60,7 +60,8 @@ func (h *Holes) Bytes() (sum int64) {
 func (h *Holes) BeginMoves() {
 	for i := range h.sizes {
 		g := &h.sizes[i]
-		if g.moving = g.isSparse(); g.moving || g.live == 0 {
+		g.moving = g.isSparse()
+		if g.moving || g.live == 0 {
 			g.free = 0
 		}
 	}

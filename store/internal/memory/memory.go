@@ -52,6 +52,9 @@ func FreeBody(b []byte) {
 }
 
 // Prefetch lets the processor load a small value into its cache, and does not wait for it.
+//
+// It needs assembly, because Go does not export the instruction. The gains are noted at its two uses: index.Index.Expect, and the pops of
+// a sorted set.
 func Prefetch[T any](value *T) { prefetch((*byte)(unsafe.Pointer(value))) }
 
 // PrefetchEnd does so for the last byte of a value.

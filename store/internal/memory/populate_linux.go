@@ -8,6 +8,9 @@ import (
 )
 
 // populate maps the pages of a block. If it fails, as before Linux 5.14, they are mapped at their first use.
+//
+// Mapping small pages in one call saves about 20% of the broker's CPU time without huge pages, and about 5% with them (disqo-bench load
+// -phases produce -depth 64 -size 512).
 func populate(block unsafe.Pointer, size uintptr) {
 	mapHugePage(block, size)
 	advise(uintptr(block), size, unix.MADV_POPULATE_WRITE)
@@ -25,12 +28,16 @@ var firstHugePage atomic.Uintptr
 
 // mapHugePage maps the huge page that begins in a new block, if one does and none of it is in use. The heap grows upwards, so the next
 // allocations fill it without page faults. The advice is withdrawn at once, or the kernel would map again what the runtime releases.
+//
+// While a backlog grows, this saves 39% of the broker's CPU time with bodies of 512 bytes, and 77% with 10 KiB (disqo-bench load -phases
+// produce, in batches). That is in a virtual machine, where page faults are expensive.
 func mapHugePage(block unsafe.Pointer, size uintptr) {
 	page := (uintptr(block) + size - 1) &^ (hugePage - 1)
 	if page < uintptr(block) {
 		return
 	}
-	if firstHugePage.CompareAndSwap(0, page); (page-firstHugePage.Load())/hugePage < maxHugePages {
+	firstHugePage.CompareAndSwap(0, page)
+	if (page-firstHugePage.Load())/hugePage < maxHugePages {
 		advise(page, hugePage, unix.MADV_HUGEPAGE)
 		advise(page, 1, unix.MADV_POPULATE_WRITE)
 		advise(page, hugePage, unix.MADV_NOHUGEPAGE)

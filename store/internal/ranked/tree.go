@@ -47,8 +47,8 @@ const stride = 4
 // several cache lines at a time. Ties cost more, so it bisects those.
 func (t *Tree) search(n *node, e Entry) (i int, equal bool) {
 	entries := n.entries
-	for i+stride < len(entries) && entries[i+stride].Key < e.Key {
-		i += stride
+	for next := uint(stride); next < uint(len(entries)) && entries[next].Key < e.Key; next += stride { // unsigned: no bounds check
+		i = int(next)
 	}
 	for i < len(entries) && entries[i].Key < e.Key {
 		i++
@@ -94,7 +94,8 @@ func (t *Tree) Expect(e Entry) {
 
 // Set adds an entry, or replaces an equal one and returns that.
 func (t *Tree) Set(e Entry) (old Entry, replaced bool) {
-	if old, replaced = t.set(&t.root, e); len(t.root.entries) >= splitAt {
+	old, replaced = t.set(&t.root, e)
+	if len(t.root.entries) >= splitAt {
 		t.root = node{entries: make([]Entry, 1), children: []node{t.root}, size: t.root.size}
 		t.root.mend(0)
 	}
@@ -224,7 +225,8 @@ func (t *Tree) Count(early func(key float64) bool) int {
 func (t *Tree) count(positionIn func(*node) int) (count int) {
 	for n := &t.root; ; {
 		i := positionIn(n)
-		if count += n.sizeBefore(i); i >= len(n.children) {
+		count += n.sizeBefore(i)
+		if i >= len(n.children) {
 			return count
 		}
 		n = &n.children[i]

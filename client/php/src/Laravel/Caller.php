@@ -37,6 +37,25 @@ final class Caller
         return false;
     }
 
+    /** Returns the job that the worker runs, from any connection of this driver. */
+    public static function runningJob(): ?DisqoJob
+    {
+        $job = self::workerCalls()['process'][1] ?? null;
+        return $job instanceof DisqoJob ? $job : null;
+    }
+
+    /** Whether the caller is a worker that has not been told to stop. */
+    public static function workerGoesOn(): bool
+    {
+        $frames = debug_backtrace(DEBUG_BACKTRACE_PROVIDE_OBJECT | DEBUG_BACKTRACE_IGNORE_ARGS);
+        foreach (array_column($frames, 'object') as $object) {
+            if ($object instanceof Worker) {
+                return !$object->shouldQuit;
+            }
+        }
+        return false;
+    }
+
     /** Returns the exception because of which the worker releases a job. */
     public static function exception(): ?Throwable
     {

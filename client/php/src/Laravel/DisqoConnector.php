@@ -48,6 +48,7 @@ final class DisqoConnector implements ConnectorInterface
             user: $config['user'],
             tls: $config['tls'],
             log: $this->log,
+            discover: filter_var($config['discover'] ?? true, FILTER_VALIDATE_BOOL),
         );
         $database = (int) $config['database'];
         return new DisqoQueue(

@@ -9,6 +9,8 @@ use DateInterval;
 use DateTimeInterface;
 use Disqo\Client;
 use Disqo\Consumer;
+use Disqo\Failure;
+use Disqo\Fork;
 use Disqo\Job as Delivery;
 use Disqo\Reason;
 use Illuminate\Bus\Dispatcher;
@@ -18,6 +20,7 @@ use Illuminate\Contracts\Queue\Job as JobContract;
 use Illuminate\Queue\CallQueuedHandler;
 use Illuminate\Queue\Jobs\Job;
 use Throwable;
+use WeakReference;
 
 /** A job that a worker of Laravel has got. */
 final class DisqoJob extends Job implements JobContract
@@ -38,6 +41,9 @@ final class DisqoJob extends Job implements JobContract
     /** The MAXTRIES that ends the job, although Laravel would try it again. */
     private ?Limit $limit = null;
     private bool $limitIsKnown = false;
+
+    /** @var array<string, int> how often this delivery has dispatched each follow-up, by its hash */
+    private array $steps = [];
 
     /**
      * @param ?string $queue the name that the worker asked for; by default the name in the broker
@@ -94,6 +100,35 @@ final class DisqoJob extends Job implements JobContract
         return $this->delivery->isLost();
     }
 
+    /** Returns the job to its queue without using up an attempt. Laravel then neither fails nor continues it. */
+    public function giveBack(): void
+    {
+        if (!$this->isDeletedOrReleased()) {
+            $this->deleted = $this->released = true;
+            $this->consumer->finish($this->delivery, 'NACK', 'DELAY', 0, 'FREE');
+        }
+    }
+
+    /** Like giveBack(), for a running job whose next step a full broker has refused. */
+    public function waitForRoom(): void
+    {
+        $this->deleted = $this->released = true;
+        $this->consumer->waitForRoom($this->delivery);
+    }
+
+    /** Returns the UNIQUE key of a follow-up. Another delivery of this job gets the same keys for the same steps. */
+    public function keyOfStep(string $step): string
+    {
+        $hash = substr(hash('sha256', $this->delivery->body . $step), 0, 32); // release() changes the body
+        $this->steps[$hash] = ($this->steps[$hash] ?? 0) + 1;
+        return "{$this->delivery->id}:{$this->delivery->kicks}:$hash:{$this->steps[$hash]}";
+    }
+
+    public function fire(): void
+    {
+        Fork::confine(parent::fire(...));
+    }
+
     /** @param Throwable|string|null $e */
     public function fail($e = null): void
     {
@@ -117,8 +152,10 @@ final class DisqoJob extends Job implements JobContract
             $this->releaser->giveUp($this->delivery, $this->limit, (string) $this->reason());
         } elseif ($this->hasFailed()) {
             $this->consumer->fail($this->delivery, $this->reason() ?? 'the job has called fail()');
+        } elseif ($this->delivery->sawLoss()) {
+            $this->consumer->finish($this->delivery, 'NACK', 'FREE');
         } else {
-            $this->consumer->finish($this->delivery, 'ACKJOB');
+            Timeout::pausedDuring(fn () => $this->consumer->finish($this->delivery, 'ACKJOB'));
         }
     }
 
@@ -163,8 +200,8 @@ final class DisqoJob extends Job implements JobContract
             return;
         }
         $bounded = $this->retryUntil() || ($this->maxTries() ?? Caller::tries() ?? 1) > 0;
-        $deleted = $this->isDeleted();
-        $this->releaser->release($this->delivery, $this->attempts(), $seconds, $deleted, $this->reason(), $bounded);
+        $terms = [$this->attempts(), $seconds, $this->isDeleted(), $this->reason(), $bounded];
+        Timeout::pausedDuring(fn () => $this->releaser->release($this->delivery, ...$terms));
     }
 
     /**
@@ -178,16 +215,24 @@ final class DisqoJob extends Job implements JobContract
         if (!$bus instanceof Dispatcher) {
             return parent::resolve($class);
         }
-        $error = &$this->error; // not $this: a cycle would keep the payload in memory
-        $watch = static function (mixed $command, Closure $next) use (&$error): mixed {
-            try {
-                return $next($command);
-            } catch (Throwable $e) {
-                throw $error = $e;
-            }
-        };
+        $job = WeakReference::create($this); // a cycle would keep the payload in memory
+        $watch = static fn (mixed $command, Closure $next): mixed => $job->get()->watch(fn () => $next($command));
         $pipes = (fn (): array => $this->pipes)->call($bus); // the bus has no getter
         return $this->container->make($class, ['dispatcher' => (clone $bus)->pipeThrough([$watch, ...$pipes])]);
+    }
+
+    /** Runs the handler. If it ends because its lease is lost, its chain or batch must not go on. */
+    private function watch(Closure $handler): mixed
+    {
+        try {
+            return Failure::unlessFinished(Fork::confine($handler));
+        } catch (Throwable $e) {
+            throw $this->error = $e;
+        } finally {
+            if ($this->delivery->sawLoss()) {
+                $this->giveBack();
+            }
+        }
     }
 
     /** Whether MAXTRIES ends the job after this failed attempt. */

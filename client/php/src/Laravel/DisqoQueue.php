@@ -4,6 +4,7 @@ declare(strict_types=1);
 
 namespace Disqo\Laravel;
 
+use Closure;
 use DateInterval;
 use DateTimeInterface;
 use Disqo\Client;
@@ -25,6 +26,7 @@ final class DisqoQueue extends Queue implements QueueContract, ClearableQueue
     private readonly Poller $poller;
     private readonly Releaser $releaser;
     private readonly Inspector $inspector;
+    private readonly FollowUp $followUp;
 
     /** The group of the job that runs. Jobs that it dispatches get it, so that a chain stays in its group. */
     private ?string $runningGroup = null;
@@ -54,7 +56,8 @@ final class DisqoQueue extends Queue implements QueueContract, ClearableQueue
     ) {
         $this->dispatchAfterCommit = $afterCommit;
         $this->terms = new Terms($client, $retryAfter, $ttl, $keep);
-        $this->consumer = new Consumer($client, $log);
+        $this->consumer = new Consumer($client, $log, waits: Caller::workerGoesOn(...));
+        $this->followUp = new FollowUp($client, $this->terms, $log);
         $this->poller = new Poller($client, $this->consumer, $blockFor);
         $this->releaser = new Releaser($client, $this->consumer, $this->terms, $log, $keepPlace);
         $this->inspector = new Inspector($client, $prefix);
@@ -70,8 +73,9 @@ final class DisqoQueue extends Queue implements QueueContract, ClearableQueue
     {
         $payload = $this->createPayload($job, $this->getQueue($queue), $data, $delay);
         $followUp = Caller::continuesWork(); // now, because after_commit adds the job later
+        $step = $followUp && is_object($job) && !$job instanceof Closure ? serialize(clone $job) : null;
         $add = fn (string $payload, mixed $queue, mixed $delay): string =>
-            $this->pushRaw($payload, $queue, ['delay' => $delay, 'followUp' => $followUp]);
+            $this->pushRaw($payload, $queue, ['delay' => $delay, 'followUp' => $followUp, 'step' => $step]);
         return $this->enqueueUsing($job, $payload, $queue, $delay, $add);
     }
 
@@ -83,15 +87,14 @@ final class DisqoQueue extends Queue implements QueueContract, ClearableQueue
         }
     }
 
-    /** @param array{delay?: DateTimeInterface|DateInterval|int|null, followUp?: bool} $options */
+    /** @param array{delay?: DateTimeInterface|DateInterval|int|null, followUp?: bool, step?: ?string} $options */
     public function pushRaw($payload, $queue = null, array $options = []): string
     {
         $delay = (int) $this->secondsUntil($options['delay'] ?? 0);
         $name = $this->getQueue($queue);
-        [$payload, $terms] = ($options['followUp'] ?? false)
-            ? $this->terms->ofFollowUp($name, $payload, $delay)
-            : [$payload, $this->terms->of($name, $payload, $delay)];
-        return $this->client->add($name, $payload, ...$terms);
+        return ($options['followUp'] ?? false)
+            ? $this->followUp->add($name, $payload, $delay, $options['step'] ?? $payload)
+            : $this->client->add($name, $payload, ...$this->terms->of($name, $payload, $delay));
     }
 
     /**
@@ -136,9 +139,30 @@ final class DisqoQueue extends Queue implements QueueContract, ClearableQueue
         return $this->stats($queue, 'active')[0];
     }
 
+    /** Like size(), for all queues of the connection. */
+    public function totalSize(): int
+    {
+        return $this->inspector->total('len', 'delayed', 'active');
+    }
+
+    public function totalPendingSize(): int
+    {
+        return $this->inspector->total('len');
+    }
+
+    public function totalDelayedSize(): int
+    {
+        return $this->inspector->total('delayed');
+    }
+
+    public function totalReservedSize(): int
+    {
+        return $this->inspector->total('active');
+    }
+
     public function creationTimeOfOldestPendingJob($queue = null): ?int
     {
-        $next = $this->client->call(['QPEEK', $this->getQueue($queue), 1])[0][2] ?? '';
+        $next = $this->client->call(['QPEEK', $this->getQueue($queue), 1, 'LOCAL'])[0][2] ?? '';
         $created = json_decode($next, true)['createdAt'] ?? null; // older than the job, if that was released or retried
         if (is_int($created) && $this->client->isSingleNode()) {
             return $created;

@@ -9,7 +9,7 @@ use Disqo\Client;
 use Illuminate\Queue\Jobs\InspectedJob;
 use Illuminate\Support\Collection;
 
-/** Lists jobs for pendingJobs() and its relatives, which Laravel has from version 13 on. */
+/** Lists and counts jobs for pendingJobs(), totalSize() and their relatives, which Laravel has from version 13 on. */
 final class Inspector
 {
     /** The states of Laravel. If the copies of a job disagree, the lower one is right: that node has the job. */
@@ -44,6 +44,28 @@ final class Inspector
             ->values();
     }
 
+    /** Returns the sum of fields of QSTAT over all queues of the connection, in the whole cluster. */
+    public function total(string ...$fields): int
+    {
+        $total = 0;
+        foreach ($this->queues() as $queue) {
+            $stats = Client::fields($this->client->call(['QSTAT', $queue, 'CLUSTER']));
+            $total += array_sum(array_intersect_key($stats, array_flip($fields)));
+        }
+        return $total;
+    }
+
+    /**
+     * Lets the broker collect the names, because this client may reach only one node.
+     *
+     * @return array<string>
+     */
+    private function queues(): array
+    {
+        $names = $this->client->call(['QSCAN', 0, 'BUSYLOOP', 'CLUSTER'])[1];
+        return array_filter(array_unique($names), fn (string $name): bool => str_starts_with($name, $this->prefix));
+    }
+
     /**
      * Returns the copies of jobs at one node.
      *
@@ -57,7 +79,7 @@ final class Inspector
         array_push($options, ...($queue === null ? [] : ['QUEUE', $queue]));
         [$cursor, $jobs] = ['0', []];
         do {
-            [$cursor, $replies] = $call(['JSCAN', $cursor, ...$options]);
+            [$cursor, $replies] = $call(['JSCAN', $cursor, ...$options, 'LOCAL']);
             foreach (array_map(Client::fields(...), $replies) as $job) {
                 $payload = json_decode($job['body'], true);
                 if (str_starts_with($job['queue'], $this->prefix) && is_array($payload)) {
@@ -77,7 +99,7 @@ final class Inspector
     {
         $attempts = Payload::uncountedAttempts($job['body'], $job['id'], 0);
         if ($attempts + $job['nacks'] + $job['additional-deliveries'] > 0) { // JSCAN shows no tries and backing-off
-            $job += Client::fields($call(['SHOW', $job['id'], 'FULL']));
+            $job += Client::fields($call(['SHOW', $job['id'], 'FULL', 'LOCAL']));
             $attempts = Payload::uncountedAttempts($job['body'], $job['id'], intdiv($job['generation'] ?? 0, 2));
         }
         $waits = ($job['backing-off'] ?? 0) === 1 || $job['ctime'] / 1e9 + $job['delay'] > microtime(true);

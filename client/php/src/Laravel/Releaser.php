@@ -4,12 +4,14 @@ declare(strict_types=1);
 
 namespace Disqo\Laravel;
 
+use Disqo\Backoff;
 use Disqo\Client;
 use Disqo\Consumer;
 use Disqo\DisqoException;
 use Disqo\Failure;
 use Disqo\Job;
 use Disqo\Log;
+use Disqo\Remedy;
 use Disqo\Retry;
 
 /**
@@ -50,7 +52,7 @@ final class Releaser
         bool $bounded = true,
     ): void {
         if ($deleted) {
-            $this->replace($job, $attempts, $delay);
+            $this->replace($job, $attempts, $delay, deleted: true);
             return;
         }
         $settings = $this->client->queueSettings($job->queue);
@@ -64,7 +66,7 @@ final class Releaser
         $ttl = $this->terms->of($job->queue, $job->body, $delay)['ttl'];
         $retry = new Retry($plain->seconds, $payload, $plain->getMessage(), $waits, $yields, $ttl);
         $mayMove = !$ordered && !$job->isLost();
-        if ($this->consumer->offer($job, 'NACK', ...$retry->options())) {
+        if ($this->consumer->offerRetry($job, $retry, $retry->options())) {
             return;
         }
         $needsSuccessor = $mayMove && ($waits || $this->wouldExpire($job, $delay));
@@ -113,19 +115,26 @@ final class Releaser
         return $left !== null && $this->terms->expiresEarly($job->queue, $left, $delay);
     }
 
-    /** Returns false if there is no successor. */
-    private function replace(Job $job, int $attempts, int $delay): bool
+    /** Returns false if there is no successor. That of a deleted job is its only copy, so it waits for room. */
+    private function replace(Job $job, int $attempts, int $delay, bool $deleted = false): bool
     {
         $payload = Payload::ofSuccessor($job, $attempts);
         if ($payload === null) {
             return false;
         }
         try {
-            $this->consumer->replace($job, ...$this->terms->ofFollowUp($job->queue, $payload, $delay));
+            Backoff::repeat(
+                fn () => $this->consumer->replace($job, ...$this->terms->ofFollowUp($job->queue, $payload, $delay)),
+                fn (DisqoException $e): bool => $deleted && Remedy::needsMemory($e) && Caller::workerGoesOn(),
+            );
             return true;
         } catch (DisqoException $e) {
             $context = ['error' => $e->getMessage()] + $job->context();
-            $this->log->warning('a released job cannot be added anew, so it keeps its place and TTL', $context);
+            if ($deleted) {
+                $this->log->error('a job was released after delete() and cannot be added anew: it is lost', $context);
+            } else {
+                $this->log->warning('a released job cannot be added anew, so it keeps its place and TTL', $context);
+            }
             return false;
         }
     }

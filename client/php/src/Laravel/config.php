@@ -7,6 +7,7 @@ declare(strict_types=1);
 return [
     'driver' => 'disqo',
     'nodes' => env('DISQO_NODES', '127.0.0.1:7711'), // host:port, separated by commas
+    'discover' => env('DISQO_DISCOVER', true), // whether the cluster's other nodes are used while these fail
     'user' => env('DISQO_USER'),
     'password' => env('DISQO_PASSWORD'),
     'tls' => null, // PHP's SSL context options, [] for the usual ones

@@ -1,9 +1,11 @@
 # frozen_string_literal: true
 
 require "logger"
+require_relative "isolation"
 require_relative "job"
 require_relative "nodes"
 require_relative "outcome"
+require_relative "router"
 require_relative "settings"
 
 module Disqo
@@ -18,9 +20,13 @@ module Disqo
 
     # Takes the address of one or more nodes, with commas between them: disqo://user:password@host:7711,host:7711. User,
     # password and TLS (disqos://) are those of the first one. The other options are those of Redis.new.
-    def initialize(url = ENV.fetch("DISQO_URL", "disqo://127.0.0.1:7711"), logger: Logger.new($stderr), **redis)
+    #
+    # With discover: false, or ?discover=false after an address, the client uses no other addresses than these.
+    def initialize(url = ENV.fetch("DISQO_URL", "disqo://127.0.0.1:7711"), logger: Logger.new($stderr), discover: true,
+                   **redis)
       @url = url
-      @nodes = Nodes.new(url, redis)
+      @nodes = Nodes.new(url, redis, discover: discover)
+      @router = Router.new(@nodes, logger)
       @logger = logger
       @settings = Settings.new(self)
     end
@@ -42,9 +48,9 @@ module Disqo
     # With unique: key, nothing is added while the queue has a job with this key, and the id is that of this job. The
     # key stays taken for the time unique_for, even if the job is done by then.
     #
-    # Raises Refused if the broker does not take the job, and Unanswered if the reply was lost: then the job may have
-    # been added. With repeat: true, another node is asked instead, so the job may be added twice. With a key, another
-    # node is always asked, and the job is added once.
+    # Raises Refused if the broker does not take the job, and Unanswered if the reply was lost. After Unanswered, or a
+    # Refused that is uncertain?, the job may have been added. With repeat: true, the command is repeated instead, so
+    # the job may be added twice. With a key, it is always repeated, and the job is added once.
     def add(queue, body, **options) = add_all(queue, [body], **options).first
 
     # Adds several jobs in one round trip, and returns their ids.
@@ -64,7 +70,8 @@ module Disqo
       raise ArgumentError, "the timeout must be positive" unless timeout.positive?
 
       commands = jobs.map { |queue, body, options| addjob(queue, body, timeout, **options.to_h) }
-      run(commands, limit: timeout + ANSWER_LIMIT, repeat: repeat).zip(jobs).map do |result, (queue, body, options)|
+      results = @router.run(commands, timeout + ANSWER_LIMIT, repeat: repeat, within: timeout)
+      results.zip(jobs).map do |result, (queue, body, options)|
         next result unless result.is_a?(Refused) && result.old_node? && options.to_h[:followup]
 
         warn_of_old_node
@@ -80,7 +87,7 @@ module Disqo
       over = Timing.now + (timeout || Float::INFINITY).to_f
       failures = 0
       loop do
-        reply = waitjob(id, over)
+        reply = Isolation.suspend { waitjob(id, over) }
         return Outcome.new(*reply) if reply.is_a?(Array)
         return value(reply) if Timing.now >= over
 
@@ -90,7 +97,7 @@ module Disqo
     end
 
     # Runs any command that does not wait. If a node does not reply, the next one is asked, so it may run twice.
-    def call(*words) = value(run([words], limit: ANSWER_LIMIT, repeat: true).first)
+    def call(*words) = value(@router.run([words], ANSWER_LIMIT, within: ANSWER_LIMIT).first)
 
     # Returns what QSET has set for a queue, by the names of QGET. It may be five seconds old.
     def settings(queue) = @settings.of(queue.to_s)
@@ -101,8 +108,8 @@ module Disqo
     def get(*queues, timeout: 2, held: false)
       job = nil
       words = ["GETJOB", "WITHTRIES", "TIMEOUT", (timeout * 1000).ceil, "WITHCOUNTERS", "WITHTOKEN", "WITHKICKS"]
-      words << "HELD" if held
-      replies = run([[*words, "FROM", *queues]], limit: timeout + ANSWER_LIMIT, repeat: true) do |(rows), connection|
+      words.push("WITHCRASHES", "HELD") if held
+      replies = @router.run([[*words, "FROM", *queues]], timeout + ANSWER_LIMIT) do |(rows), connection|
         job = Job.new(connection, *rows.first).tap { |got| got.client = self } if rows.is_a?(Array)
         held && job
       end
@@ -113,25 +120,16 @@ module Disqo
     def release(job) = job.node.release(job.connection)
 
     # Runs ACKJOB, NACK, BURY or WORKING for a job, at the node that delivered it. If that is gone or has lost the job,
-    # others are asked.
-    def tell(job, command, *options)
-      words = [command, job.delivery, *options]
-      raise Unreachable, "#{job.node.address} was lost" unless @nodes.usable.include?(job.node)
-
-      reply = ask(job.node, [words], ANSWER_LIMIT).first
-    rescue Unreachable, Unanswered
-      command == "ACKJOB" ? call(*words) : ask_holders(words)
-    else
-      unknown_job?(reply) ? ask_holders(words) : value(reply)
+    # others are asked. With token: false, the command counts even if another worker has the job by now.
+    def tell(job, command, *options, token: true)
+      value(@router.tell(job.node, [command, token ? job.delivery : job.id, *options], ANSWER_LIMIT))
     end
 
     # Returns the fields of SHOW FULL for a job, or nil if no node shows it.
     def show(job)
-      @nodes.usable.partition { |node| node == job.node }.flatten.each do |node|
-        reply = ask(node, [["SHOW", job.id, "FULL"]], ANSWER_LIMIT).first
+      @router.each_reply(job.node, ["SHOW", job.id, "FULL", "LOCAL"], ANSWER_LIMIT) do |reply|
         return reply.is_a?(Hash) ? reply : reply.each_slice(2).to_h if reply.is_a?(Enumerable)
-      rescue Error
-        next
+        break if reply.is_a?(Refused) && reply.permanent?
       end
       nil
     end
@@ -171,11 +169,9 @@ module Disqo
 
     # Returns the reply to WAITJOB of the first node that can give one, or an Error that may pass.
     def waitjob(id, over)
-      reply = nil
-      @nodes.ranked.each do |node|
+      reply = @router.first_reply(WAIT_LIMIT + ANSWER_LIMIT) do
         ms = ((over - Timing.now).clamp(0.001, WAIT_LIMIT) * 1000).ceil # 0 would be no limit
-        reply = attempt(node, [["WAITJOB", id, ms, "WITHRESULT"]], WAIT_LIMIT + ANSWER_LIMIT, certain: false).first
-        break unless try_next?(reply, true)
+        ["WAITJOB", id, ms, "WITHRESULT"]
       end
       return reply unless reply.is_a?(Refused) && reply.permanent?
       raise reply unless reply.message.include?("wrong number of arguments")
@@ -198,70 +194,5 @@ module Disqo
     end
 
     def value(reply) = reply.is_a?(Error) ? raise(reply) : reply
-
-    def unknown_job?(reply) = reply.is_a?(Refused) && reply.code == "NOJOB"
-
-    # Sends the commands to one node after another. Each node gets those that no earlier one has taken. Returns for each
-    # command its reply or its Error.
-    def run(commands, limit:, repeat:, &block)
-      results = Array.new(commands.size)
-      pending = commands.each_index.to_a
-      @nodes.ranked.each do |node|
-        break if pending.empty?
-
-        replies = attempt(node, pending.map { |i| commands[i] }, limit, certain: !repeat, &block)
-        pending.zip(replies) { |i, reply| results[i] = reply unless says_less?(reply, results[i]) }
-        pending = pending.select.with_index { |_, n| try_next?(replies[n], repeat) }
-      end
-      results
-    end
-
-    def attempt(node, commands, limit, certain:, &block)
-      ask(node, commands, limit, certain: certain, &block)
-    rescue Error => e
-      Array.new(commands.size, e)
-    end
-
-    # A later error must not hide that the command may have been executed, or why a node refused it.
-    def says_less?(reply, earlier)
-      earlier.is_a?(Unanswered) ? reply.is_a?(Error) : earlier.is_a?(Refused) && reply.is_a?(Unreachable)
-    end
-
-    def try_next?(reply, repeat)
-      case reply
-      when Unreachable then true
-      when Unanswered then repeat
-      when Refused then reply.elsewhere? || reply.busy?
-      end
-    end
-
-    # Only nodes that hold a job can change it, except with ACKJOB. The others answer NOJOB to WORKING, and else 0.
-    def ask_holders(words)
-      replies = @nodes.ranked.map do |node|
-        reply = attempt(node, [words], ANSWER_LIMIT, certain: false).first
-        return reply if reply.is_a?(Integer) && (reply.positive? || words.first == "WORKING")
-
-        reply
-      end
-      refusal = replies.grep(Refused).find { |reply| !unknown_job?(reply) }
-      raise refusal if refusal
-      return value(replies.first) if replies.all? { |reply| reply.is_a?(Integer) || unknown_job?(reply) }
-
-      raise Unreachable, "no node that can be reached knows job #{words[1]}"
-    end
-
-    # Sends the commands to a node, and notes whether it works.
-    def ask(node, commands, limit, certain: false, &block)
-      replies = node.run(commands, limit, certain: certain, &block)
-      if replies.all? { |reply| reply.is_a?(Refused) && reply.elsewhere? }
-        raise Unreachable, "#{node.address}: #{replies.first.message}"
-      end
-
-      @nodes.answered(node)
-      replies
-    rescue Unreachable, Unanswered => e
-      logger.warn("disqo: a node is not used for a moment: #{e.message}") if @nodes.lost(node)
-      raise
-    end
   end
 end

@@ -25,7 +25,8 @@ module Disqo
       logger = Logger.new($stdout)
       application = Application.new(logger)
       queues = application.queues(@queues)
-      worker = Worker.new(application.client, queues: queues, logger: logger, **@settings) do |job|
+      last_try = ->(job) { Run.new(job).last_try? }
+      worker = Worker.new(application.client, queues: queues, logger: logger, last_try: last_try, **@settings) do |job|
         ActiveJob::QueueAdapters::DisqoAdapter.perform(job)
       end
       logger.info("disqo-worker #{VERSION}: #{@settings[:threads]} threads, queues: #{queues.join(' ')}")

@@ -18,8 +18,9 @@ module Disqo
     BROKEN = [Redis::BaseError, SystemCallError, IOError, SocketError, OpenSSL::SSL::SSLError,
               *(RedisClient::Error if defined?(RedisClient::Error))].freeze
 
-    ASK_AGAIN = 10 # seconds for which GETJOB leaves out an option that was refused
-    private_constant :ASK_AGAIN
+    ASK_AGAIN = 60 # seconds for which GETJOB leaves out an option that was refused
+    LOGIN_ERRORS = %w[ERR WRONGPASS NOAUTH NOPERM DENIED].freeze
+    private_constant :ASK_AGAIN, :LOGIN_ERRORS
 
     attr_reader :node, :limit, :runs # how often run was called
 
@@ -40,7 +41,7 @@ module Disqo
       @runs += 1
       node.process_name.assign if commands.first.first == "GETJOB"
       name if !@named && node.process_name.text
-      commands.first.first(2) == %w[GETJOB WITHTRIES] ? get(commands.first) : exchange(commands)
+      dispatch(commands)
     rescue *BROKEN => e
       close
       raise Unanswered, "#{node.address} did not reply, so the command may have been executed: #{e.message}"
@@ -69,15 +70,26 @@ module Disqo
     # A node that turns a connection away answers with an error, and closes it. Other errors of PING, such as NOPERM,
     # say nothing about the commands that follow.
     def greet
+      return identify if node.id
+
       reply = exchange([["PING"]]).first
       reject(reply) if reply.is_a?(Refused) && reply.message.start_with?("DENIED", "ERR max number of clients")
     rescue *BROKEN => e
       reject(Refused.new(e.message)) # the gems differ in the class of error for a failed AUTH
     end
 
+    # Behind a tunnel or a port mapping, a discovered address can lead to an unrelated broker.
+    def identify
+      reply = exchange([["HELLO"]]).first
+      return if reply.is_a?(Array) && reply[1] == node.id
+
+      reject(reply.is_a?(Refused) ? reply : Refused.new("node #{node.id} is not the one that answers there"))
+    end
+
+    # Only a configured address can prove the login wrong.
     def reject(error)
       close
-      raise error if error.permanent?
+      raise error if node.id.nil? && LOGIN_ERRORS.include?(error.code) && error.permanent?
 
       raise Unreachable, "#{node.address} cannot be reached: #{error.message}"
     end
@@ -90,14 +102,29 @@ module Disqo
       @named = !reply.is_a?(Refused) || reply.permanent?
     end
 
-    # Disqo 0.2 does not know WITHTRIES, and 0.3 does not know WITHKICKS. The old node may be the leader behind this
+    # @rbs (Array[Array[untyped]]) -> Array[untyped]
+    def dispatch(commands)
+      words = commands.first
+      return get(words) if words.first(2) == %w[GETJOB WITHTRIES]
+
+      words.values_at(0, -1) == %w[SHOW LOCAL] ? show(words) : exchange(commands)
+    end
+
+    # Disqo 0.4 does not know LOCAL, and covers one node without it.
+    # @rbs (Array[untyped]) -> Array[untyped]
+    def show(words)
+      reply = exchange([words]).first
+      reply.is_a?(Refused) && reply.code == "ERR" ? exchange([words[..-2]]) : [reply]
+    end
+
+    # Disqo 0.2 does not know WITHTRIES, 0.3 WITHKICKS, and 0.4 WITHCRASHES. The old node may be the leader behind this
     # one, so its upgrade need not end the connection.
     def get(words)
       @unknown.delete_if { |_, time| time < Timing.now }
       options = words.take_while { |word| word != "FROM" }
       loop do
         reply = exchange([(options - @unknown.keys) + words.drop(options.size)]).first
-        option = reply.message[/syntax error: '(WITHTRIES|WITHKICKS)'/, 1] if reply.is_a?(Refused)
+        option = reply.message[/syntax error: '(WITHTRIES|WITHKICKS|WITHCRASHES)'/, 1] if reply.is_a?(Refused)
         return [reply] if option.nil? || @unknown.key?(option)
 
         @unknown[option] = Timing.now + ASK_AGAIN

@@ -1,7 +1,12 @@
 # frozen_string_literal: true
 
 module Disqo
-  class Error < StandardError; end
+  # The base of the errors that come from the broker or the way to it.
+  class Error < StandardError
+    # Whether a node lacks disk space. If it has refused all commands, the error is an Unreachable with its address.
+    # @rbs () -> bool
+    def disk_full? = message.match?(/\A(\S+: )?MISCONF /)
+  end
 
   # No node took the command, so it was not executed.
   class Unreachable < Error; end
@@ -10,7 +15,8 @@ module Disqo
   class Unanswered < Error; end
 
   # The broker answered with an error. The code is its first word, for example PAUSED, MAXLEN, OOM or NOREPL.
-  # MAXLEN says that the queue is full, also if a quota is used up.
+  # MAXLEN says that the queue is full, also if a quota is used up. Its methods follow the table of errors in the
+  # client contract.
   class Refused < Error
     # After Client#add_all: the ids of the jobs, with nil for those that were refused.
     attr_accessor :ids
@@ -23,8 +29,17 @@ module Disqo
     # Whether the node works, but has no room for the command now.
     def busy? = %w[OOM TRYAGAIN].include?(code) || (code == "NOREPL" && message.include?("out of memory"))
 
+    # Whether the command may have been executed despite the error. Repeat ADDJOB only with a key then.
+    def uncertain? = %w[NOREPL INCOMPLETE].include?(code) || message.start_with?("ERR the leader has failed")
+
+    # Whether the command was not executed, and this node may take it in a moment.
+    def again? = %w[TRYAGAIN UNBLOCKED].include?(code)
+
+    # Whether a failover or an outage has caused the error.
+    def outage? = again? || uncertain? || elsewhere?
+
     # Whether the command or the user's rights are wrong, so that repeating it does not help.
-    def permanent? = %w[ERR BADID WRONGPASS NOAUTH NOPERM DENIED].include?(code) && !crowded?
+    def permanent? = !outage? && !%w[OOM PAUSED MAXLEN OLDNODE].include?(code)
 
     # Whether the command has an option that this node, or another one of its cluster, is too old for. An old node may
     # take the option for an id.
@@ -59,6 +74,9 @@ module Disqo
 
     def group? = @group
   end
+
+  # The broker has no room for the next step of a job.
+  class NoRoom < Postpone; end # :nodoc:
 
   # A handler raises Retry to fail its job, and get it again after so many seconds.
   class Retry < StandardError

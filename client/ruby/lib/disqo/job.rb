@@ -12,6 +12,9 @@ module Disqo
     # How often KICK has brought the job back. A node of version 0.3 does not say, so it is 0 there.
     attr_reader :kicks
 
+    # How often NACK has given the job back, and how often it returned because a worker with held: true was gone.
+    attr_reader :nacks, :crashes
+
     # What Client#wait returns if the block raises no error. The value of the block is not sent. A String is sent as it
     # is, nil is no result, and other values are sent as JSON. The work is done even if the result cannot be encoded,
     # has more than 1 MiB, or the broker refuses it. So the worker then logs an error, and acknowledges the job without
@@ -19,7 +22,7 @@ module Disqo
     attr_accessor :result
 
     # The worker that runs the job.
-    attr_writer :worker
+    attr_accessor :worker
 
     # The client that has got the job.
     attr_writer :client
@@ -28,8 +31,8 @@ module Disqo
     attr_writer :lease_ends
 
     # Takes the connection that delivered the job, and an element of GETJOB's reply: queue, id, body, "nacks", n,
-    # "additional-deliveries", n, "token", n, "tries", n, "kicks", n. Disqo 0.2 sends no tries. Its additional
-    # deliveries include jobs that no consumer has had, so only its nacks count.
+    # "additional-deliveries", n, "token", n, "tries", n, "kicks", n, "crashes", n. Disqo 0.2 sends no tries. Its
+    # additional deliveries include jobs that no consumer has had, so only its nacks count.
     def initialize(connection, queue, id, body, _, nacks, _, _, _, token, name = nil, count = nil, *more)
       counts = [name, count, *more].each_slice(2).to_h
       @connection = connection
@@ -39,8 +42,10 @@ module Disqo
       @body = body.force_encoding(Encoding::UTF_8) # whatever the locale of this process is
       @tries = counts.fetch("tries", nacks)
       @kicks = counts.fetch("kicks", 0)
+      @nacks = nacks
+      @crashes = counts.fetch("crashes", 0)
       @taken = false
-      @reported_lost = false
+      @reported_lost = @reported_stopping = false
       @lease_ends = Float::INFINITY
       @worker = nil
       @client = nil
@@ -61,6 +66,9 @@ module Disqo
     # What QSET has set for the job's queue.
     def settings = @client.settings(queue)
 
+    # How often the job's worker has vanished without a report.
+    def workers_lost = [tries - nacks, 0].max + crashes
+
     # How commands name this delivery.
     def delivery = "#{id}:#{token}"
 
@@ -80,8 +88,12 @@ module Disqo
 
     def lose = @taken = true
 
-    # Whether the worker is stopping. A long handler can ask this, and save its progress.
-    def stopping? = !@worker.nil? && @worker.stopping?
+    # Whether the worker is stopping. A long handler can ask this, save its progress, and return. Once it has got true,
+    # the job goes back to its queue.
+    def stopping? = @reported_stopping = !@worker.nil? && @worker.stopping?
+
+    # Whether stopping? has answered true, so that the handler may have left its work unfinished.
+    def reported_stopping? = @reported_stopping
 
     # Whether the worker's time to stop is over, so that it ends the handler with Stopped.
     def cut_off? = !@worker.nil? && @worker.cut_off?

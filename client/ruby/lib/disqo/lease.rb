@@ -49,7 +49,7 @@ module Disqo
     def stopped_within?(seconds)
       over = Timing.now + seconds
       @mutex.synchronize do
-        @wake.wait(@mutex, over - Timing.now) until @stopped || Timing.now >= over
+        @wake.wait(@mutex, [over - Timing.now, 0].max) until @stopped || Timing.now >= over
         @stopped
       end
     end

@@ -8,8 +8,12 @@ module Disqo
   class Node
     attr_reader :url, :options, :process_name
 
+    # The ID of the node that must answer at a discovered address. It is nil for a configured address.
+    attr_reader :id
+
     # The options are those of Redis.new. The nodes of a client share their process_name.
-    def initialize(url, options, process_name = ProcessName.new)
+    def initialize(url, options, process_name = ProcessName.new, id: nil)
+      @id = id
       @url = url
       @options = options
       @process_name = process_name
@@ -26,9 +30,9 @@ module Disqo
       begin
         replies = connection.run(commands)
       rescue Unanswered => e
-        raise if certain || connection.runs == 1 || e.cause.is_a?(Redis::TimeoutError)
+        raise if certain || e.cause.is_a?(Redis::TimeoutError)
 
-        connection = take(limit, true) # the node may have restarted since the last use
+        connection = reconnect(limit, e)
         replies = connection.run(commands)
       end
       release(connection) unless block_given? && yield(replies, connection)
@@ -56,6 +60,23 @@ module Disqo
       while (connection = @mutex.synchronize { idle(limit).pop })
         return connection if connection.ready?(certain)
       end
+      connect(limit)
+    end
+
+    # The node may have restarted, or a load balancer may have cut the connection. If not, the first error counts,
+    # because it says that the commands were sent.
+    def reconnect(limit, error)
+      take(limit, true)
+    rescue Unreachable
+      raise error, cause: error.cause
+    end
+
+    # A load balancer accepts a connection, and closes it if the node of its choice is down.
+    def connect(limit)
+      Connection.new(self, limit)
+    rescue Unreachable => e
+      raise unless [Redis::ConnectionError, OpenSSL::SSL::SSLError, Errno::ECONNRESET].any? { e.cause.is_a?(_1) }
+
       Connection.new(self, limit)
     end
   end

@@ -1,68 +1,70 @@
 # frozen_string_literal: true
 
-require "uri"
+require_relative "addresses"
 require_relative "node"
 
 module Disqo
   # Nodes is the list of the cluster's nodes, in the order in which they are tried. It is safe for concurrent use.
+  #
+  # A node is in doubt if it has timed out, or was discovered and has never answered. It gets no command until it has
+  # answered a probe. Probes run in threads, so calls do not wait for one frozen or unreachable node after another.
   class Nodes
     DEFAULT_PORT = 7711
     LONGEST_PAUSE = 10 # seconds until a lost node is tried again
     NEWS_AGAIN = 8     # failures in a row after which there is another line in the log
     LIST_LIMIT = 1     # seconds for the reply to HELLO
     LIST_AGAIN = 10    # seconds until the next one: nodes are added and replaced while a client runs
+    PROBE_LIMIT = 2    # seconds for the reply to a probe
+    PROBE_POLL = 0.01  # seconds between two looks at the running probes
+    SILENT_PAUSE_MAX = 60 # seconds for which a node that keeps timing out is avoided
+    private_constant :PROBE_LIMIT, :PROBE_POLL, :SILENT_PAUSE_MAX
 
-    # What is known about a node: failures in a row, when it may be used again, and when it is asked for the others.
-    # That is 0 if it failed or was never used.
-    State = Struct.new(:node, :failures, :not_before, :list_at)
+    # What is known about a node: failures in a row, when it may be used again, when it is asked for the others,
+    # whether it is in doubt, and the thread of its last probe.
+    State = Struct.new(:node, :failures, :not_before, :list_at, :in_doubt, :probe)
 
     # Takes what Client.new takes.
-    def initialize(urls, options)
-      @options = options
-      @process_name = ProcessName.new
+    def initialize(urls, options, discover: true)
+      @addresses = Addresses.new(urls, options, DEFAULT_PORT)
+      @discover = discover && @addresses.discover?
       @mutex = Mutex.new
-      @states = []
-      urls.split(",").each do |text|
-        url = URI(text.include?("://") ? text.strip : "disqo://#{text.strip}")
-        raise ArgumentError, "no host in the address #{text.inspect}" if url.host.to_s.empty?
-
-        @first ||= url
-        add(url.hostname, url.port || DEFAULT_PORT)
-      end
-      raise ArgumentError, "no address of a node" if @states.empty?
-
-      @given = @states.map(&:node)
+      @states = @addresses.configured.map { |node| State.new(node, 0, 0, 0, false) }
     end
 
     # The nodes that may be used now. If there are none, the one whose turn is next.
     def usable
-      @mutex.synchronize do
-        now = Timing.now
-        usable = @states.select { |s| s.not_before <= now }
-        usable = [@states.min_by(&:not_before)] if usable.empty?
-        usable.map(&:node)
-      end
+      @mutex.synchronize { (ready.empty? ? ranking.first(1) : ready).map(&:node) }
     end
+
+    # Whether a node may be used now.
+    def ready?(node) = @mutex.synchronize { ready.any? { |s| s.node.equal?(node) } }
 
     # All nodes: first those that may be used now, then the others as a last resort, because one may be back.
-    def ranked
-      @mutex.synchronize do
-        now = Timing.now
-        usable, paused = @states.partition { |s| s.not_before <= now }
-        (usable + paused.sort_by(&:not_before)).map(&:node)
+    def ranked = @mutex.synchronize { ranking.map(&:node) }
+
+    # Yields the nodes that a call should try, until the block breaks off. It yields none if all stay in doubt.
+    def each_candidate(&block)
+      trusted = @mutex.synchronize do
+        @states.each { |s| start_probe(s) if s.in_doubt && s.failures.positive? && s.not_before <= Timing.now }
+        ranking.reject(&:in_doubt)
       end
+      trusted.each { |s| yield s.node unless s.in_doubt }
+      each_probed(@mutex.synchronize { last_resorts(trusted) }, &block)
     end
 
-    # Notes that a node did not answer, and moves it to the end. Returns whether that is news.
-    def lost(node)
+    # Notes that a node has failed, and moves it to the end. It is silent if it timed out. Returns whether that is news.
+    def lost(node, silent: false)
       @mutex.synchronize do
-        state = state(node)
-        return false if state.nil? || state.not_before > Timing.now # another thread has removed or noted it
+        state = state(node) or return false
+        noted = state.not_before > Timing.now && (state.in_doubt || !silent) # by another thread
+        return false if noted
 
         news = (state.failures % NEWS_AGAIN).zero?
         state.failures += 1
-        state.not_before = Timing.now + Timing.pause(state.failures, LONGEST_PAUSE)
+        state.not_before = Timing.now + pause(state.failures, silent)
         state.list_at = 0
+        state.in_doubt ||= silent
+        node.close if silent # each idle connection would time out too
         @states.push(@states.delete(state))
         news
       end
@@ -75,9 +77,10 @@ module Disqo
 
         state.failures = 0
         state.not_before = 0
+        state.in_doubt = false
         state.list_at = Timing.now + LIST_AGAIN if state.list_at <= Timing.now
       end
-      list(node) if due
+      list(node) if due && @discover
     end
 
     def size = @mutex.synchronize { @states.size }
@@ -88,30 +91,73 @@ module Disqo
 
     def state(node) = @states.find { |s| s.node.equal?(node) }
 
+    # The states of the nodes that may be used now, with the configured ones first.
+    def ready
+      now = Timing.now
+      configured, discovered = @states.select { |s| s.not_before <= now && !s.in_doubt }.partition { _1.node.id.nil? }
+      configured + discovered
+    end
+
+    def ranking = ready | @states.sort_by(&:not_before)
+
+    def pause(failures, silent)
+      silent ? [failures * LONGEST_PAUSE, SILENT_PAUSE_MAX].min : Timing.pause(failures, LONGEST_PAUSE)
+    end
+
+    # Starts probes of the nodes that are left for a call, and returns their states. An address that has just timed out
+    # is among them, because a load balancer may choose another node. If a node has answered, no failed one is awaited.
+    def last_resorts(tried)
+      rest = @states - tried.reject(&:in_doubt)
+      rest.select! { |s| s.failures.zero? } if tried.any? { |s| s.failures.zero? }
+      rest.each { |s| start_probe(s) }
+    end
+
+    # Yields each node as soon as it has answered its probe.
+    def each_probed(states)
+      probes = states.map { |s| [s, s.probe] }
+      until probes.empty?
+        probes.first.last.join(PROBE_POLL)
+        probes, ended = probes.partition { |_, thread| thread.alive? }
+        ended.map(&:first).each { |s| yield s.node unless s.in_doubt }
+      end
+    end
+
+    # The thread ends with the timeouts of its connection. After a fork, it is not alive in the child.
+    def start_probe(state)
+      state.probe = Thread.new { probe(state) } unless state.probe&.alive?
+    end
+
+    def probe(state)
+      return lost(state.node) unless answers?(state.node)
+
+      @mutex.synchronize { state.in_doubt = false }
+    end
+
+    def answers?(node)
+      Connection.new(node, PROBE_LIMIT).close
+      true
+    rescue Error => e
+      e.is_a?(Refused) # a wrong login, which the next call reports
+    end
+
     # HELLO answers 1, the node's own id, then id, host, port and priority of each node.
     def list(node)
       reply = node.run([["HELLO"]], LIST_LIMIT).first
-      return if reply.is_a?(Refused)
+      return unless reply.is_a?(Array)
 
-      @mutex.synchronize { keep(reply.drop(2).filter_map { |_, host, port| add(host, port.to_i) unless host.empty? }) }
+      named = reply.drop(2).filter_map { |id, host, port| @addresses.discovered(id, host, port.to_i) }
+      @mutex.synchronize { keep(named) }
     rescue Error
       nil # it is asked again later
     end
 
-    # Removes the nodes that HELLO has not named, unless they work or the user gave them.
+    # Replaces the discovered nodes. Those that were known before keep their states and connections.
     def keep(named)
-      gone, @states = @states.partition { |s| s.list_at.zero? && !named.include?(s.node) && !@given.include?(s.node) }
+      @states, gone = @states.partition { |s| s.node.id.nil? || named.any? { |node| same?(node, s.node) } }
       gone.each { |s| s.node.close }
+      named.each { |node| @states << State.new(node, 0, 0, 0, true) if @states.none? { |s| same?(node, s.node) } }
     end
 
-    # Adds a node if it is not in the list, and returns it.
-    def add(host, port)
-      url = @first.dup
-      url.scheme = %w[disqos rediss].include?(@first.scheme) ? "rediss" : "redis"
-      url.hostname = host
-      url.port = port
-      @states << State.new(Node.new(url, @options, @process_name), 0, 0, 0) if @states.none? { _1.node.url == url }
-      @states.find { _1.node.url == url }.node
-    end
+    def same?(one, other) = one.id == other.id && one.url == other.url
   end
 end

@@ -2,6 +2,7 @@
 
 require "json"
 require_relative "errors"
+require_relative "follow_ups"
 require_relative "message_group"
 require_relative "retry_rules"
 
@@ -23,10 +24,12 @@ module Disqo
     # Whether version 0.3 retries the jobs of such a queue by NACK, and therefore gives them no MAXTRIES.
     def self.in_place?(settings) = RetryRules.strict?(settings)
 
-    attr_reader :job, :error # what the job has raised, if anything
+    attr_reader :job, :follow_ups, :error # what the job has raised, if anything
 
     def initialize(job)
       @job = job
+      @pid = Process.pid
+      @follow_ups = FollowUps.new(job)
       @ending = @error = @retry = @death = nil
     end
 
@@ -48,6 +51,16 @@ module Disqo
 
     # Whether the job goes back to the broker, whatever else happens in this delivery.
     def repeats? = !@retry.nil? || !@death.nil? || @ending.is_a?(Postpone)
+
+    # Whether this is a child of the process that runs the job.
+    def forked? = Process.pid != @pid
+
+    # Whether the adapter's maxtries lets the job die if it loses one more worker.
+    def last_try?
+      notes["maxtries"].to_i == lost_deliveries + 1
+    rescue StandardError
+      false # the body is malformed, which is reported when the job runs
+    end
 
     def retry?(active_job) = job.id == active_job.provider_job_id
 

@@ -2,6 +2,7 @@
 
 require "json"
 require_relative "errors"
+require_relative "follow_ups"
 require_relative "reason"
 require_relative "timing"
 
@@ -11,8 +12,11 @@ module Disqo
     LONGEST_BACKOFF = 300 # seconds that a failed job waits, if it has no BACKOFF of its own
     LONGEST_PAUSE = 5     # seconds between two attempts to tell the broker
     RESULT_MAX = 1 << 20  # bytes; the largest result that the broker takes
+    SEARCH_TIME = 3       # seconds for which a report is repeated if no running node knows the job
+    private_constant :SEARCH_TIME
 
-    # Attempts go on until lease_ends, by the clock of Timing.
+    # Reports outlast an outage, until the worker's time to stop is over. After other errors, attempts go on until
+    # lease_ends, by the clock of Timing.
     def initialize(client, job, lease_ends:, logger:)
       @client = client
       @job = job
@@ -20,14 +24,14 @@ module Disqo
       @logger = logger
     end
 
-    # Any node takes an ACKJOB, and even a late one saves a second run. So it is repeated as long as the worker runs.
-    def acknowledge = tell("ACKJOB") { !@job.stopping? }
+    # A success has no token: it counts even if another worker has the job, so that a slow job does not repeat for ever.
+    def acknowledge = tell("ACKJOB", token: false)
 
     # Acknowledges a job with its result. A result that no node takes is left out, so that the job does not run again
     # because of it.
     def complete
       text = encoded_result or return acknowledge
-      offer("ACKJOB", "RESULT", text)
+      offer("ACKJOB", "RESULT", text, token: false)
     rescue Error => e
       old = e.is_a?(Refused) && e.code == "BADID" # it takes the word RESULT for an id
       drop_result(old ? "a node of version 0.2 takes no results" : e.message)
@@ -49,7 +53,7 @@ module Disqo
     def fail_for_good(reason)
       offer("ACKJOB", "FAILED", reason)
     rescue Error
-      acknowledge
+      tell("ACKJOB")
     end
 
     # Gives a job back with a delay of the caller's choice, and changes it as a Retry says.
@@ -75,7 +79,7 @@ module Disqo
 
     # Returns the job after a delay. A job that would expire meanwhile gets a new TTL, unless its producer chose a short
     # TTL as a deadline. With group, the whole group waits.
-    def postpone(seconds, group: false)
+    def postpone(seconds, group: false, for_room: false)
       return if @job.taken?
       return give_back unless seconds.positive? || group
 
@@ -87,18 +91,15 @@ module Disqo
         @logger.error("disqo: job #{@job.id} of queue #{@job.queue} is dead: it was postponed beyond its TTL")
         bury("postponed beyond its TTL")
       else
-        group ? rest_group(delay) : tell("NACK", "DELAY", delay, "FREE")
+        group ? rest_group(delay) : rest(delay, for_room)
       end
     end
 
     private
 
     # Sends a command that has an alternative. It raises an Error as soon as repeating it is unlikely to help.
-    def offer(command, *options)
-      persist(command, *options) do |error|
-        refused = error.is_a?(Refused) && (error.permanent? || %w[OLDNODE OOM].include?(error.code))
-        !refused && Timing.now < @lease_ends
-      end
+    def offer(command, *options, token: true)
+      persist(command, options, token: token, final: %w[OLDNODE OOM])
     rescue Refused => e
       @client.warn_of_old_node if e.old_node?
       raise
@@ -122,7 +123,7 @@ module Disqo
 
         add_successor(fields, delay, tries: tries, **{ body: how.body, ttl: how.ttl, priority: how.priority }.compact)
       end
-      acknowledge
+      tell("ACKJOB")
     rescue Error => e
       repeat_unchanged(delay, e)
     end
@@ -131,13 +132,20 @@ module Disqo
       @logger.error("disqo: the retry of job #{@job.id} of queue #{@job.queue} was not stored: #{error.message}")
       return bury("its retry was refused with #{error.code}") if error.is_a?(Refused) && error.permanent?
 
-      postpone([delay, Retry::PAUSE].max)
+      postpone([delay, Retry::PAUSE].max, for_room: true)
+    end
+
+    # A job that waits for room goes behind the others, which may free that room.
+    def rest(delay, for_room)
+      return tell("NACK", "DELAY", delay, "FREE") if !for_room || @job.settings.key?("ordered")
+
+      offer("NACK", "DELAY", delay, "FREE", "YIELD")
+    rescue Error
+      tell("NACK", "DELAY", delay, "FREE")
     end
 
     def rest_group(delay)
-      persist("NACK", "DELAY", delay, "FREE", "GROUP") do |error|
-        Timing.now < @lease_ends && !(error.is_a?(Refused) && error.permanent?)
-      end
+      persist("NACK", ["DELAY", delay, "FREE", "GROUP"])
     rescue Error => e
       @logger.error("disqo: job #{@job.id} of queue #{@job.queue} is postponed without its group: #{e.message}")
       tell("NACK", "DELAY", delay, "FREE")
@@ -167,9 +175,9 @@ module Disqo
     def add_successor(fields, delay, body: @job.body, tries: @job.tries, **changes)
       backoff = fields.values_at("backoff-base", "backoff-max") if fields["backoff-base"].positive?
       maxtries = [fields["max-tries"] - tries, 1].max if fields["max-tries"].positive?
-      @client.add(@job.queue, body, delay: delay, retry: fields["retry"], priority: fields["priority"],
-                                    replicate: fields["repl"], backoff: backoff, maxtries: maxtries,
-                                    keep: fields["keep"]&.nonzero?, group: fields["group"], followup: true, **changes)
+      options = { delay: delay, retry: fields["retry"], priority: fields["priority"], replicate: fields["repl"],
+                  backoff: backoff, maxtries: maxtries, keep: fields["keep"]&.nonzero?, group: fields["group"] }
+      FollowUps.new(@job).replace(@client, [@job.queue, body, { **options, followup: true, **changes }])
     end
 
     # If the broker cannot extend the TTL, a new job replaces this one, and its group does not wait.
@@ -182,37 +190,51 @@ module Disqo
 
     def replace(fields, delay)
       add_successor(fields, delay)
-      acknowledge
+      tell("ACKJOB")
     rescue Error => e
       @logger.error("disqo: job #{@job.id} of queue #{@job.queue} cannot be postponed beyond its TTL: #{e.message}")
       nack("cannot be postponed beyond its TTL")
     end
 
-    # Sends a command until a node takes it. After the end of the lease, the block says whether to go on.
-    def tell(command, *options)
-      return if @job.taken? && command != "ACKJOB" # the job's end is not ours to tell
+    # Sends a command that has no alternative.
+    def tell(command, *options, token: true)
+      return if @job.taken? && token # the job's end is not ours to tell
 
-      persist(command, *options) do |error|
-        in_time = Timing.now < @lease_ends || (block_given? && yield)
-        in_time && !(error.is_a?(Refused) && error.permanent?)
-      end
+      persist(command, options, token: token)
     rescue Error => e
       @logger.error("disqo: no node took #{command} #{@job.id}, so the job comes again: #{e.message}")
     end
 
-    # Repeats a command as long as the block returns true for its error. Then it raises that error.
+    # Repeats a command as long as that may help, but not after an error with a final code. Then it raises the error.
     # A reason that is too long for a node is cut.
-    def persist(command, *options)
+    def persist(command, options, token: true, final: [])
       failures = 0
       begin
-        @client.tell(@job, command, *options)
+        @client.tell(@job, command, *options, token: token)
       rescue Error => e
         shortened = Reason.shortened(options, e)
-        raise unless shortened || yield(e)
+        raise unless shortened || repeat?(command, e, final)
 
-        shortened ? options = shortened : sleep(Timing.pause(failures += 1, LONGEST_PAUSE))
+        options = shortened || options
+        Timing.wait(Timing.pause(failures += 1, LONGEST_PAUSE)) { @job.cut_off? } unless shortened
         retry
       end
+    end
+
+    def repeat?(command, error, final)
+      return false if @job.cut_off?
+      return true unless error.is_a?(Refused)
+      return false if error.permanent? || final.include?(error.code)
+      return true if command == "ACKJOB"
+      return searching? if error.message.start_with?("TRYAGAIN no node that answers knows the job")
+
+      error.outage? || Timing.now < @lease_ends
+    end
+
+    # The job was deleted, or comes again when its node is back. Waiting for that would keep a thread from other jobs.
+    def searching?
+      @search_ends ||= Timing.now + SEARCH_TIME
+      Timing.now < @search_ends
     end
   end
 end

@@ -12,10 +12,16 @@ module Disqo
     # A clock that only goes forward.
     def now = Process.clock_gettime(Process::CLOCK_MONOTONIC)
 
+    # Sleeps for so many seconds, or until the block returns true.
+    def wait(seconds)
+      over = now + seconds
+      sleep((over - now).clamp(0, FIRST_PAUSE)) until now >= over || yield
+    end
+
     # How long to wait after so many failures in a row. It doubles each time, and is random so that clients that lost
     # the same node do not come back together.
     def pause(failures, longest)
-      [FIRST_PAUSE * (2**[failures - 1, 16].min), longest].min * rand(0.5..1.5)
+      [FIRST_PAUSE * (2**[failures - 1, 16].min), longest / 1.5].min * rand(0.5..1.5)
     end
   end
 end

@@ -1,15 +1,17 @@
 # frozen_string_literal: true
 
 require_relative "client"
+require_relative "isolation"
 require_relative "lease"
 require_relative "reason"
 require_relative "settlement"
+require_relative "signals"
 
 module Disqo
   # Worker gets jobs, and calls a block for each. The job is done when the block returns. If it raises an error, the job
   # comes again after a back-off, until its MAXTRIES are used up; with Bury it is dead at once.
   #
-  # Each thread gets one job at a time. So no job waits here while its lease runs.
+  # Each thread gets one job at a time. So no job waits here while its lease runs, unless it must run alone.
   class Worker
     LONGEST_PAUSE = 5 # seconds after an error
     LAST_WAIT = 5     # seconds for handlers to end after Stopped
@@ -24,8 +26,9 @@ module Disqo
     # held:: whether a job returns to its queue as soon as this process is gone, and not only when RETRY is over. It
     #        also returns if its connection breaks: then it is lost, and another worker may have it
     # done:: is called with job, seconds and error (or nil) after each job, for metrics
+    # last_try:: is called with a job, and says whether a limit that the broker does not know allows no further try
     def initialize(client, queues:, threads: 5, stop_time: 25, held: false, logger: client.logger, done: nil,
-                   round_robin: false, &handler)
+                   round_robin: false, last_try: nil, &handler)
       raise ArgumentError, "a worker needs a block" unless handler
       raise ArgumentError, "a worker needs names of queues" if queues.empty? || queues.any? { |q| q.to_s.empty? }
       raise ArgumentError, "a worker needs threads" unless threads.positive?
@@ -39,11 +42,13 @@ module Disqo
       @held = held
       @logger = logger
       @done = done
+      @isolation = Isolation.new(self, last_try)
       @handler = handler
       # Closing a queue is allowed in a signal handler. Unlike a pipe, it is not shared with a forked process.
       @stop = Queue.new
       @cut_off = false
       @running = []
+      @succeeded = {} # by id: the settlements of jobs whose success no node has accepted yet
       @mutex = Mutex.new
     end
 
@@ -51,7 +56,8 @@ module Disqo
     # gives the others back. Raises an error only if the worker cannot work at all, for example because of a wrong
     # password.
     def run(signals: %w[INT TERM])
-      before = signals.to_h { |signal| [signal, trap(signal) { stop }] }
+      @pid = Process.pid
+      traps = Signals.new(signals) { stop }
       @stop_wait = Thread.new { @stop.pop } # joining it is a wait with a timeout
       @threads.times { start_thread }
       @stop_wait.join
@@ -59,7 +65,7 @@ module Disqo
       raise @error if @error
     ensure
       stop
-      before&.each { |signal, handler| trap(signal, handler || "DEFAULT") }
+      traps&.restore
     end
 
     # Makes run end. A signal handler may call it.
@@ -103,27 +109,31 @@ module Disqo
     def work
       failures = 0
       until stopping?
-        failures = step(failures)
+        failures = @isolation.share { stopping? ? 0 : step(failures) }
         @stop_wait.join(Timing.pause(failures, LONGEST_PAUSE)) if failures.positive?
       end
     rescue Exception => e # rubocop:disable Lint/RescueException
+      raise if forked?
+
       @error = e
       stop
     ensure
       start_thread unless exiting?
     end
 
-    # When the process exits, Ruby kills all other threads.
-    def exiting? = !Thread.main.alive?
+    # When the process exits, Ruby kills all other threads. A child that has left the handler exits too.
+    def exiting? = forked? || !Thread.main.alive?
+
+    def forked? = Process.pid != @pid
 
     # Gets and does a job, if there is one. Returns the number of failures in a row.
     def step(failures)
       job = @client.get(*@order, held: @held) or return 0
       pass_turn(job.queue) if @round_robin
       begin
-        stopping? ? settlement(job, Timing.now).give_back : perform(job)
+        receive(job)
       ensure
-        @client.release(job) if @held
+        @client.release(job) if @held && !forked?
       end
       0
     rescue Refused => e
@@ -140,13 +150,35 @@ module Disqo
       @order = @queues.rotate(@queues.index { |name| name.to_s.b == queue.b }.to_i + 1)
     end
 
-    def perform(job)
-      started = Timing.now
-      job.worker = self
+    # After an outage, a job can arrive again before the thread that has run it repeats its report.
+    def receive(job)
+      earlier = @mutex.synchronize { @succeeded[job.id] }
+      return earlier.complete if earlier
+
       lease = Lease.new(@client, job)
+      job.worker = self
+      may_start?(job) ? perform(job, lease) : give_back(job, lease)
+    end
+
+    # A job that is delivered at most once cannot go back. No job runs beside that of a worker with one thread.
+    def may_start?(job)
+      return true unless job.retries?
+      return false if stopping?
+
+      @threads == 1 || @isolation.admit?(job)
+    end
+
+    def give_back(job, lease)
+      lease.stop
+      settlement(job, lease.ends).give_back
+    end
+
+    def perform(job, lease)
+      started = Timing.now
       error = ThreadKilled.new("the handler's thread was killed") # unless handle returns
       begin
         error = handle(job)
+        leave_child(error) if forked?
       ensure
         conclude(job, lease, error, Timing.now - started) unless exiting?
       end
@@ -160,34 +192,54 @@ module Disqo
       e
     end
 
+    # After a fork without a block, the child leaves the handler too. The job and the worker are those of its parent.
+    def leave_child(error)
+      raise error || SystemExit
+    end
+
     def conclude(job, lease, error, seconds)
+      stopped = stopped?(job, error)
       lease.stop
-      settle(job, settlement(job, lease.ends), error)
+      settle(job, settlement(job, lease.ends), error, stopped)
       report(job, seconds, error)
+    end
+
+    # Whether the handler may have ended because the worker stops.
+    # @rbs (Job, Exception?) -> bool
+    def stopped?(job, error)
+      return true if cut_off? # the handler may have swallowed Stopped, or wrapped it in another error
+
+      job.reported_stopping? && job.retries? && !error.is_a?(Bury) && !error.is_a?(Fail)
     end
 
     def settlement(job, lease_ends) = Settlement.new(@client, job, lease_ends: lease_ends, logger: @logger)
 
-    def settle(job, settlement, error)
-      if error.nil?
-        job.reported_lost? ? settlement.postpone(0) : settlement.complete
-      elsif error.is_a?(Postpone)
-        settlement.postpone(error.seconds, group: error.group?)
+    # A cancelled handler may still say how its job goes on. However else it ends, the job goes back.
+    def settle(job, settlement, error, stopped)
+      if error.is_a?(Postpone)
+        settlement.postpone(error.seconds, group: error.group?, for_room: error.is_a?(NoRoom))
       elsif error.is_a?(Retry)
         settlement.retry_in(error.seconds, Reason.of(error), error)
+      elsif stopped || job.reported_lost?
+        why = stopped ? "the worker stops" : "its lease was lost"
+        @logger.warn("disqo: job #{job.id} of queue #{job.queue} is given back, because #{why}")
+        settlement.give_back
+      elsif error.nil?
+        complete(job, settlement)
       elsif error.is_a?(Fail)
         settlement.fail_for_good(Reason.of(error))
-      elsif cut_off? && stopped?(error)
-        @logger.warn("disqo: job #{job.id} of queue #{job.queue} is given back, because the worker stops")
-        settlement.give_back
       else
         error.is_a?(Bury) ? settlement.bury(Reason.of(error)) : settlement.nack(Reason.of(error))
         log_failure(job, error)
       end
     end
 
-    # Libraries may wrap Stopped in an error of their own.
-    def stopped?(error) = !error.nil? && (error.is_a?(Stopped) || stopped?(error.cause))
+    def complete(job, settlement)
+      @mutex.synchronize { @succeeded[job.id] = settlement }
+      settlement.complete
+    ensure
+      @mutex.synchronize { @succeeded.delete(job.id) }
+    end
 
     def log_failure(job, error)
       origin = (error.cause if error.is_a?(Bury)) || error

@@ -1,8 +1,12 @@
-// A worker for the test of fleets. Arguments: nodes, file for the jobs that it has done, seconds for a job.
+// The suite's driver for the Go package. Its argument is "add" or "work", and FLEET has its settings.
 package main
 
 import (
 	"context"
+	"crypto/tls"
+	"crypto/x509"
+	"encoding/json"
+	"errors"
 	"fmt"
 	"log"
 	"os"
@@ -16,25 +20,114 @@ import (
 	"github.com/disqo/disqo/client"
 )
 
+type settings struct {
+	Nodes, Queues      []string
+	Password, CA       string
+	Discover           bool
+	RoundRobin         bool `json:"round_robin"`
+	Handlers, MaxTries int
+	StopTime           float64 `json:"stop_time"`
+	Retry              float64
+}
+
 func main() {
-	nodes, record, seconds := os.Args[1], os.Args[2], os.Args[3]
-	pause, err := time.ParseDuration(seconds + "s")
-	if err != nil {
-		log.Fatal(err)
+	var s settings
+	check(json.Unmarshal([]byte(os.Getenv("FLEET")), &s))
+	o := &redis.UniversalOptions{Addrs: s.Nodes, Password: s.Password}
+	if s.CA != "" {
+		pem, err := os.ReadFile(s.CA)
+		check(err)
+		o.TLSConfig = &tls.Config{RootCAs: x509.NewCertPool()}
+		o.TLSConfig.RootCAs.AppendCertsFromPEM(pem)
 	}
-	out, err := os.OpenFile(record, os.O_CREATE|os.O_WRONLY|os.O_APPEND, 0o600)
-	if err != nil {
-		log.Fatal(err)
+	c := client.New(o)
+	c.NoDiscovery = !s.Discover
+	if os.Args[1] == "add" {
+		add(c, s)
+		return
 	}
 	ctx, stop := signal.NotifyContext(context.Background(), syscall.SIGTERM)
 	defer stop()
-	c := client.New(&redis.UniversalOptions{Addrs: strings.Split(nodes, ",")})
-	w := client.Worker{Client: c, Queues: []string{"q"}, Handlers: 4, Handle: func(_ context.Context, j *client.Job) error {
-		time.Sleep(pause)
-		_, err := fmt.Fprintf(out, "%s\n", j.Body)
-		return err
-	}}
-	if err := w.Run(ctx); err != nil {
+	w := client.Worker{Client: c, Queues: s.Queues, RoundRobin: s.RoundRobin, Handlers: s.Handlers, StopTime: seconds(s.StopTime), Handle: handle}
+	check(w.Run(ctx))
+}
+
+// add adds a job for each line of the input, and prints how that went.
+func add(c *client.Client, s settings) {
+	for input := json.NewDecoder(os.Stdin); input.More(); {
+		var job struct {
+			Body, Key string
+			Delay     float64
+		}
+		check(input.Decode(&job))
+		options := []client.Option{client.Retry(seconds(s.Retry)), client.Delay(seconds(job.Delay))}
+		if s.MaxTries > 0 {
+			options = append(options, client.MaxTries(s.MaxTries))
+		}
+		if job.Key != "" {
+			options = append(options, client.Unique(job.Key, time.Hour))
+		}
+		switch _, err := c.Add(context.Background(), s.Queues[0], []byte(job.Body), options...); {
+		case err == nil:
+			fmt.Println("ok")
+		case errors.Is(err, client.ErrUnanswered):
+			fmt.Printf("unanswered %q\n", err)
+		default:
+			fmt.Printf("error %q\n", err)
+		}
+	}
+}
+
+func handle(ctx context.Context, j *client.Job) error {
+	action, name, _ := strings.Cut(string(j.Body), " ")
+	note("start", name)
+	switch action {
+	case "ok":
+	case "sleep":
+		time.Sleep(20 * time.Millisecond)
+	case "hold":
+		gate(name)
+	case "holdfail":
+		gate(name)
+		note("fail", name)
+		return errors.New("busy")
+	case "fail":
+		return errors.New("busy")
+	case "kill":
+		gate(name)
+		return syscall.Kill(os.Getpid(), syscall.SIGKILL)
+	case "postpone":
+		return client.Postpone(48 * time.Hour)
+	case "cancel":
+		<-ctx.Done()
+		return ctx.Err()
+	default:
+		log.Fatalf("unknown action %q", action)
+	}
+	note("done", name)
+	return nil
+}
+
+func note(event, name string) {
+	f, err := os.OpenFile("notes", os.O_CREATE|os.O_WRONLY|os.O_APPEND, 0o600)
+	check(err)
+	_, err = fmt.Fprintln(f, event, name)
+	check(errors.Join(err, f.Close()))
+}
+
+// gate waits until the test lets the job go on.
+func gate(name string) {
+	for range time.Tick(20 * time.Millisecond) {
+		if _, err := os.Stat("open-" + name); err == nil {
+			return
+		}
+	}
+}
+
+func seconds(n float64) time.Duration { return time.Duration(n * float64(time.Second)) }
+
+func check(err error) {
+	if err != nil {
 		log.Fatal(err)
 	}
 }

@@ -4,6 +4,7 @@ require "English"
 require "active_job"
 require "concurrent/map"
 require "json"
+require "securerandom"
 require "disqo/client"
 require "disqo/last_try"
 require "disqo/message_group"
@@ -49,8 +50,9 @@ module ActiveJob
         rescue Disqo::Stopped
           raise
         rescue Exception => e # rubocop:disable Lint/RescueException
+          raise if run.forked?
           raise if e.is_a?(Disqo::Postpone) && e.group?
-          raise Disqo::Bury, "#{e.class}: #{e.message}" unless run.repeats?
+          raise unhandled(run, e) unless run.repeats?
 
           run.raised(e)
         end
@@ -61,6 +63,13 @@ module ActiveJob
       ensure
         RUNS.delete(Thread.current)
       end
+
+      def self.unhandled(run, error)
+        return Disqo::NoRoom.new(Disqo::Retry::PAUSE) if run.follow_ups.held_up_by?(error)
+
+        Disqo::Bury.new("#{error.class}: #{error.message}")
+      end
+      private_class_method :unhandled
 
       attr_reader :client
 
@@ -86,12 +95,11 @@ module ActiveJob
       def enqueue_at(job, timestamp)
         run = run_of(job)
         run&.raised($ERROR_INFO) # rescue_from and continuations call retry_job without naming their error
-        queue, body, options = entry = entry(job, timestamp)
+        _, body, options = entry = entry(job, timestamp)
         return add([job], [entry]) unless run
 
         kept = run.keep_place(body, options[:delay], rules: @rules, **options.slice(:ttl, :priority)) do
-          _, text, terms = successor(*entry)
-          @client.add(queue, text, **terms, **@sending)
+          run.follow_ups.replace(@client, successor(*entry), **@sending)
         end
         return add([job], [successor(*entry)]) unless kept
 
@@ -102,8 +110,9 @@ module ActiveJob
       # Returns the number of jobs. If some were not added, it raises the first error, and each job says how it fared.
       def enqueue_all(jobs) = add(jobs, jobs.map { |job| entry(job, job.scheduled_at&.to_f) })
 
-      # Continuations ask this at each checkpoint. After Rails 8.1, they pass the job.
-      def stopping?(_job = nil) = @stopping ? true : RUNS.values.any? { |run| run.job.stopping? }
+      # Continuations ask this at each checkpoint. After Rails 8.1, they pass the job. Asking cancels no job: in
+      # Active Job, an interrupted job enqueues itself again.
+      def stopping?(_job = nil) = @stopping ? true : RUNS.values.any? { |run| run.job.worker&.stopping? }
 
       # Whether another worker may have the job that this thread runs.
       def lost? = RUNS[Thread.current]&.job&.lost? || false
@@ -125,19 +134,29 @@ module ActiveJob
 
       # Raises a Disqo::Error, and no EnqueueError: Active Job would swallow that, and few callers look at the result.
       def add(jobs, entries)
-        results = add_batches(entries)
+        run = current_run
+        entries = jobs.zip(entries).map { |job, entry| run.follow_ups.keyed(entry, step(run, job)) } if run
+        results = add_batches(entries, run)
         jobs.zip(entries, results) { |job, (_, _, options), result| note(job, options[:delay], result) }
         error = results.grep(Disqo::Error).first
         error ? raise(error) : results.size
       end
 
       # If no node takes a batch, the next ones would only wait for the same timeouts.
-      def add_batches(entries)
+      def add_batches(entries, run)
         entries.each_slice(BATCH).with_object([]) do |batch, results|
           unreachable = results.last.is_a?(Disqo::Unreachable)
-          results.concat(unreachable ? [results.last] * batch.size : @client.add_each(batch, **@sending))
+          results.concat(unreachable ? [results.last] * batch.size : add_batch(batch, run))
         end
       end
+
+      def add_batch(batch, run)
+        run ? run.follow_ups.add(@client, batch, **@sending) : @client.add_each(batch, **@sending)
+      end
+
+      # Names a job that the running one adds. Only a retry has the same name in each delivery, because another run
+      # may add an equal job on purpose.
+      def step(run, job) = run.retry?(job) && !run.repeats? ? Disqo::FollowUps::REPLACEMENT : SecureRandom.hex
 
       # Returns queue, body and options.
       def entry(job, time)
@@ -200,8 +219,13 @@ module ActiveJob
 
       # Returns the run of this thread if the job is its retry. retry_on and continuations add the running job again.
       def run_of(job)
-        run = RUNS[Thread.current]
+        run = current_run
         run if run&.retry?(job)
+      end
+
+      def current_run
+        run = RUNS[Thread.current]
+        run unless run&.forked?
       end
     end
   end

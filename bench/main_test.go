@@ -1,9 +1,0 @@
-package bench_test
-
-import (
-	"testing"
-
-	"github.com/disqo/disqo/server/tests/servertest"
-)
-
-func TestMain(m *testing.M) { servertest.Main(m) }

@@ -1,0 +1,108 @@
+package client
+
+import (
+	"context"
+	"errors"
+	"time"
+)
+
+// request sends a command to one node.
+type request func(context.Context, *node) error
+
+// try sends a request to one node after another until one answers, or all were tried. The first one may be given. Each has
+// the time limit. Without repeat, it stops when the command may have been executed.
+func (c *Client) try(ctx context.Context, limit time.Duration, repeat bool, first *node, run request) error {
+	c.warn()
+	c.nodes.probeAvoided(ctx)
+	var last error
+	var doubt error  // ErrUnanswered, once a node may have executed the command
+	reached := false // a healthy node has replied, so avoided ones are not worth a wait
+	order := c.nodes.inOrder(first)
+	for i, n := range order {
+		if reached && n.health == avoided {
+			break
+		}
+		began, others := time.Now(), reached || i < len(order)-1
+		err := c.attempt(ctx, n, limit, others, run)
+		if n.reconnects(err) {
+			if classify(err) == unanswered {
+				doubt = ErrUnanswered
+			}
+			if doubt != nil && !repeat {
+				c.nodes.question(n.node)
+				return join(doubt, err)
+			}
+			err = c.attempt(ctx, n, limit, others, run)
+		}
+		problem := classify(err)
+		if problem.mayHaveRun() {
+			doubt = ErrUnanswered
+		}
+		switch {
+		case problem == answered:
+			c.noteAnswer(ctx, n.node)
+			return err
+		case problem == busy, problem == uncertain:
+			c.noteAnswer(ctx, n.node)
+			reached = true
+		case errors.Is(ctx.Err(), context.Canceled): // that says nothing about the node
+		case ctx.Err() != nil, problem == unanswered && isTimeout(err) && limit < c.answerTime:
+			c.nodes.question(n.node) // it had little time, and may have been waiting for another node
+		default:
+			c.noteLost(n.node, err, began)
+		}
+		if ctx.Err() != nil {
+			return join(doubt, context.Cause(ctx))
+		}
+		if doubt != nil && !repeat {
+			return join(doubt, err)
+		}
+		if last == nil || isReply(err) { // a reply says more than a failure to connect
+			last = err
+		}
+	}
+	return join(doubt, last)
+}
+
+// attempt sends a request to one node. A node that may be frozen is greeted first, and has little time for that if there are others.
+func (c *Client) attempt(ctx context.Context, n candidate, limit time.Duration, others bool, run request) error {
+	ctx, cancel := context.WithTimeout(ctx, limit)
+	defer cancel()
+	if n.health == avoided || n.health == unused && others {
+		greetTime := max(c.answerTime, c.nodes.greetTime)
+		if others {
+			greetTime = c.nodes.greetTime
+		}
+		if err := n.greet(ctx, greetTime); err != nil {
+			return err
+		}
+	}
+	return n.send(ctx, run)
+}
+
+// reconnects reports whether the address gets a second chance after this error: a load balancer may have more nodes behind it.
+func (n candidate) reconnects(err error) bool {
+	if err == nil || !n.configured() || isReply(err) || isTimeout(err) {
+		return false
+	}
+	problem := classify(err)
+	return problem == unsent && n.health != avoided || problem == unanswered && n.health == healthy
+}
+
+// noteAnswer records that a node works. From time to time it asks the node for the others.
+func (c *Client) noteAnswer(ctx context.Context, n *node) {
+	if c.nodes.answered(n) && !c.NoDiscovery {
+		c.nodes.discover(ctx, n)
+	}
+}
+
+// noteLost records that a request has failed, so that another node is used.
+func (c *Client) noteLost(n *node, err error, began time.Time) {
+	var waited time.Duration
+	if isTimeout(err) {
+		waited = time.Since(began)
+	}
+	if wait, news := c.nodes.lost(n, waited); news {
+		c.log().Warn("disqo: a node does not answer; using another one", "node", n.addr, "error", err, "again", wait)
+	}
+}

@@ -1,0 +1,97 @@
+package client
+
+import (
+	"cmp"
+	"context"
+	"crypto/rand"
+	"crypto/sha256"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/redis/go-redis/v9"
+)
+
+// followUpKeyTime is the longest outage after which a follow-up is still added only once.
+const followUpKeyTime = time.Hour
+
+// FollowUp says that the job continues accepted work, for example as the next step of a chain. The quotas of its queue count it,
+// but do not refuse it if the user may get jobs. A broker of version 0.3 refuses this option.
+//
+// With the context of a handler, Add repeats the command through a failover or an outage until the worker stops, and adds the job
+// once. Use [Job.Step] to add it once even if the handler runs again.
+//
+// A paused queue or a full cluster is still an error. If the handler returns that error, its job is postponed for 5 seconds.
+func FollowUp() Option {
+	return func(a *addition) { a.followUp, a.words = true, append(a.words, "FOLLOWUP") }
+}
+
+// Step is like [FollowUp], and also adds the new job only once if j is delivered again within an hour. Each call of Add or AddBatch
+// for j needs its own name. A job that is postponed or retried to add more jobs needs new names, or FollowUp.
+// [Unique] takes precedence.
+func (j *Job) Step(name string) Option {
+	return func(a *addition) {
+		FollowUp()(a)
+		a.keyPrefix = j.key(fmt.Sprintf("%x", sha256.Sum256([]byte(name)))) // keys have a size limit
+	}
+}
+
+// key returns a deduplication key that is the same in each delivery, until the job dies and is put back.
+func (j *Job) key(purpose string) string { return fmt.Sprintf("%s:%d:%s", j.ID, j.Kicks, purpose) }
+
+// noRoom is the error of a follow-up that a full cluster or queue, or a paused queue, has refused. That is no fault of the running job.
+type noRoom struct{ error }
+
+func (e noRoom) Unwrap() error { return e.error }
+
+// noRoomDelay is after how long the running job comes again then.
+const noRoomDelay = 5 * time.Second
+
+// untilRoom says how the running job waits. It goes behind the other jobs, which may free the room, unless its queue may be ORDERED.
+func (c *Client) untilRoom(ctx context.Context, queue string) postponed {
+	reply, err := c.Do(ctx, "QGET", queue)
+	settings, _ := reply.([]any)
+	known := err == nil || errors.Is(err, redis.Nil)
+	if !known || slices.Contains(settings, "ordered") {
+		return postponed{wait: noRoomDelay}
+	}
+	return postponed{wait: noRoomDelay, option: yieldPlace}
+}
+
+// lacksRoom reports whether a handler has returned noRoom without deciding to end its job.
+func lacksRoom(err error) bool {
+	return errors.As(err, new(noRoom)) && !errors.As(err, new(*buried)) && !errors.As(err, new(*failedForGood))
+}
+
+// persist prepares a follow-up to be repeated, if a handler adds it. The returned context outlasts the handler's lease, which any
+// long outage ends.
+func (a *addition) persist(ctx context.Context) (context.Context, context.CancelFunc) {
+	worker, inHandler := ctx.Value(workerKey{}).(runningWorker)
+	if !a.followUp || !inHandler || worker.handling.Err() != nil {
+		return ctx, func() {}
+	}
+	a.persistent, a.keyPrefix = true, cmp.Or(a.keyPrefix, rand.Text())
+	lasting, cancel := context.WithCancelCause(context.WithoutCancel(ctx))
+	follow := func() {
+		if cause := context.Cause(ctx); cause != nil && !errors.Is(cause, ErrLeaseLost) {
+			cancel(cause)
+		}
+	}
+	follow()
+	stopCaller := context.AfterFunc(ctx, follow)
+	stopWorker := context.AfterFunc(worker.handling, func() { cancel(ErrStopped) })
+	return lasting, func() {
+		stopCaller()
+		stopWorker()
+		cancel(nil)
+	}
+}
+
+// keyOption returns the option that makes job i of a follow-up safe to repeat, unless it has the user's key.
+func (a *addition) keyOption(i int) []any {
+	if a.unique || a.keyPrefix == "" {
+		return nil
+	}
+	return []any{"UNIQUE", fmt.Sprintf("%s:%d", a.keyPrefix, i), "FOR", whole(followUpKeyTime)}
+}

@@ -1,0 +1,90 @@
+"""Lets the suite add jobs and run a worker with the Python package."""
+
+import asyncio
+import json
+import os
+import signal
+import sys
+import time
+from contextlib import suppress
+from pathlib import Path
+
+sys.dont_write_bytecode = True
+sys.path.insert(0, str(Path(__file__).resolve().parents[3] / "python"))
+
+import disqo  # noqa: E402
+
+FLEET = json.loads(os.environ["FLEET"])
+TLS = {"ssl": True, "ssl_ca_certs": FLEET["ca"], "ssl_check_hostname": True} if FLEET["ca"] else {}
+
+client = disqo.Client(*FLEET["nodes"], password=FLEET["password"] or None, discover=FLEET["discover"], **TLS)
+
+
+def add(body: str, key: str = "", delay: float = 0) -> None:
+    client.add(FLEET["queues"][0], body, unique=key or None, delay=delay, retry=FLEET["retry"],
+               maxtries=FLEET["maxtries"] or None)
+
+
+def add_all() -> None:
+    for line in sys.stdin:
+        try:
+            add(**json.loads(line))
+            print("ok", flush=True)
+        except Exception as e:
+            print("unanswered" if isinstance(e, disqo.Unanswered) else "error", repr(e), flush=True)
+
+
+def note(event: str, name: str) -> None:
+    with open("notes", "a") as notes:
+        notes.write(f"{event} {name}\n")
+
+
+def fork(name: str) -> None:
+    if os.fork() == 0:
+        add(f"ok {name}-child")
+        sys.exit()
+    sleeper = os.fork()
+    while sleeper == 0:
+        time.sleep(60)
+    os.kill(sleeper, signal.SIGTERM)
+    with suppress(ChildProcessError):
+        while True:
+            os.wait()
+
+
+async def finish_later(name: str) -> None:
+    await asyncio.sleep(0.01)
+    note("done", name)
+
+
+def handle(job: disqo.Job) -> object:
+    action, name = job.body.decode().split(" ", 1)
+    note("start", name)
+    while action in ("hold", "holdfail", "kill") and not os.path.exists(f"open-{name}"):
+        time.sleep(0.02)
+    if action == "sleep":
+        time.sleep(0.02)
+    elif action == "holdfail":
+        note("fail", name)
+        raise RuntimeError("failed on purpose")
+    elif action == "fail":
+        raise RuntimeError("failed on purpose")
+    elif action == "kill":
+        os.kill(0, signal.SIGKILL)
+    elif action == "postpone":
+        raise disqo.Postpone(48 * 3600)
+    elif action == "cancel":
+        return job.cancelled.wait()
+    elif action == "fork":
+        fork(name)
+    elif action == "async":
+        return finish_later(name)
+    note("done", name)
+    return None
+
+
+if sys.argv[1] == "add":
+    add_all()
+else:
+    disqo.Worker(client, FLEET["queues"], handle, handlers=FLEET["handlers"], stop_time=FLEET["stop_time"],
+                 round_robin=FLEET["round_robin"]).run()

@@ -1,0 +1,144 @@
+<?php
+
+declare(strict_types=1);
+
+namespace Disqo;
+
+use Closure;
+
+/** Runs commands at a node that works, and applies the Remedy of each error. */
+final class Failover
+{
+    /** After so many failures of a node in a row, there is another line about it. */
+    private const NEWS_AGAIN = 8;
+
+    public function __construct(
+        private readonly Nodes $nodes,
+        private readonly Log $log,
+        private readonly float $connectTimeout,
+    ) {
+    }
+
+    /**
+     * Runs a command at one node after another until one takes it, or all were tried. If an attempt may have been
+     * executed, its error is thrown rather than a later one.
+     *
+     * @param Closure(Node): mixed $command
+     * @param bool $repeat whether the command may run twice
+     * @param bool $worker whether a node that lacks memory or disk space is passed over
+     * @param float $patience seconds for which the command is repeated at a healthy node that cannot run it yet
+     * @param float $limit the longest wait for a new connection, in seconds
+     */
+    public function run(
+        Closure $command,
+        bool $repeat = true,
+        bool $worker = false,
+        float $patience = 0.0,
+        float $limit = INF,
+    ): mixed {
+        $repeatable = [Remedy::RepeatHere, ...($repeat ? [Remedy::RepeatWithKey] : [])];
+        $passable = [...$repeatable, Remedy::OtherNode, ...($worker ? [Remedy::OtherNodeUnlessProducer] : [])];
+        $until = $uncertain = $refused = null;
+        $repeatsHere = function (DisqoException $e) use ($repeatable, &$uncertain): bool {
+            $uncertain = Remedy::for($e) === Remedy::RepeatWithKey ? $e : $uncertain;
+            return $e instanceof Refused && in_array(Remedy::for($e), $repeatable);
+        };
+        $nodes = $this->nodes->inOrder();
+        foreach ($nodes as $node) {
+            if ($refused !== null && $node->isAvoided() && $node->timedOut) {
+                continue;
+            }
+            $isLastResort = $node === end($nodes) && $node->expectedId === null;
+            $greeting = min($limit, max($this->connectTimeout, $isLastResort ? Client::ANSWER_TIME : 0));
+            $until = $refused === null ? Clock::now() + $patience : $until;
+            try {
+                $attempt = fn (): mixed => $this->at($node, $command, $repeat, $greeting);
+                return Backoff::repeat($attempt, $repeatsHere, $until);
+            } catch (DisqoException $e) {
+                $remedy = Remedy::for($e);
+                if (!in_array($remedy, $passable)) {
+                    throw $uncertain ?? $e;
+                }
+                if ($remedy === Remedy::OtherNodeUnlessProducer) {
+                    $this->lost($node, $e, 0.0);
+                }
+                $uncertain = $remedy === Remedy::RepeatWithKey ? $e : $uncertain;
+                $refused = $e instanceof Refused ? $e : $refused;
+            }
+        }
+        throw $uncertain ?? $refused
+            ?? new Unreachable('no node can be used: ' . implode(', ', $this->nodes->addresses()), 0, $e);
+    }
+
+    /**
+     * Runs a command at one node, and notes whether the node works.
+     *
+     * @param Closure(Node): mixed $command
+     * @param ?float $greeting seconds for each step of connecting
+     */
+    public function at(Node $node, Closure $command, bool $repeat = true, ?float $greeting = null): mixed
+    {
+        $start = Clock::now();
+        $this->nodes->trying($node);
+        try {
+            $reply = $this->reconnecting($node, $command, $repeat, $greeting ?? $this->connectTimeout);
+        } catch (DisqoException $e) {
+            if ($e instanceof Refused && Remedy::for($e) !== Remedy::OtherNode) {
+                $this->answered($node);
+            } else {
+                $this->lost($node, $e, $node->timedOut ? Clock::now() - $start : 0.0);
+            }
+            throw $e;
+        }
+        $this->answered($node);
+        return $reply;
+    }
+
+    /** Replaces a broken connection once: a load balancer may have cut it, or the node has restarted. */
+    private function reconnecting(Node $node, Closure $command, bool $repeat, float $greeting): mixed
+    {
+        $attempt = function () use ($node, $command, $greeting): mixed {
+            if ($node->connect($greeting)) {
+                $this->nodes->learn($node->hello); // now, because the node may fail during the command
+            }
+            return $command($node);
+        };
+        try {
+            return $attempt();
+        } catch (Unanswered | Unreachable $first) {
+            $isSafe = $repeat || $first instanceof Unreachable;
+            if (!$node->broke || !$isSafe) {
+                throw $first;
+            }
+        }
+        try {
+            return $attempt();
+        } catch (Unreachable $e) {
+            throw $first instanceof Unanswered ? $first : $e;
+        }
+    }
+
+    private function lost(Node $node, DisqoException $e, float $waited): void
+    {
+        $news = $node->failures % self::NEWS_AGAIN === 0;
+        $wait = $this->nodes->lost($node, $waited);
+        if ($news) {
+            $error = trim(($e->getPrevious() ?? $e)->getMessage());
+            $context = ['node' => $node->address, 'error' => $error, 'again' => round($wait, 3)];
+            $this->log->warning('a node does not answer; using another one', $context);
+        }
+    }
+
+    /** Notes that a node works. From time to time, it is asked for the other nodes. */
+    private function answered(Node $node): void
+    {
+        if (!$this->nodes->answered($node)) {
+            return;
+        }
+        try {
+            $this->nodes->learn($node->call(['HELLO'], $this->connectTimeout));
+        } catch (DisqoException) {
+            return; // it is asked again later
+        }
+    }
+}

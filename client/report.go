@@ -1,0 +1,134 @@
+package client
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"sync"
+	"time"
+)
+
+const (
+	reportWait  = 2 * time.Second // how long a handler waits for a report that must be repeated
+	reportPause = time.Second     // the longest pause between repetitions; after an outage, other workers soon get the job
+	backlogMax  = 1000            // reports that a worker repeats at once; more hold up their handlers
+)
+
+// report tells the broker how a job has ended.
+type report struct {
+	job      *Job
+	command  string
+	options  []any
+	revision revision
+	success  bool      // it goes without the token, so it counts however late it is
+	first    *node     // to ask
+	until    time.Time // the end of the lease, after which only a success or a new body is repeated
+}
+
+// backlog has the reports that a worker repeats in the background.
+type backlog struct {
+	slots     chan struct{}
+	repeating sync.WaitGroup
+	succeeded sync.Map // IDs of finished jobs, which must not run again if they arrive before their report gets through
+}
+
+// report sends a report at least once. If no node takes it, it is repeated in the background, at most until ctx ends.
+func (h *handler) report(ctx context.Context, r *report) {
+	err := h.send(context.Background(), r)
+	if err == nil {
+		r.job.release()
+		return
+	}
+	if r.success {
+		h.backlog.succeeded.Store(r.job.ID, nil)
+	}
+	h.backlog.slots <- struct{}{}
+	pending, done := context.WithCancel(ctx)
+	h.backlog.repeating.Go(func() {
+		defer done()
+		h.repeat(ctx, r, err)
+		r.job.release()
+		<-h.backlog.slots
+		if r.success { // a delivery may still be on its way
+			time.AfterFunc(h.w.Client.answerTime, func() { h.backlog.succeeded.Delete(r.job.ID) })
+		}
+	})
+	pause(pending, reportWait)
+}
+
+// repeat sends a report that has failed with err until a node takes it.
+func (h *handler) repeat(ctx context.Context, r *report, err error) {
+	if !r.success && r.revision.body == nil {
+		var cancel context.CancelFunc
+		ctx, cancel = context.WithDeadline(ctx, r.until)
+		defer cancel()
+	}
+	for wait := idlePause; err != nil && pause(ctx, wait); wait = min(2*wait, reportPause) {
+		err = h.send(ctx, r)
+	}
+	if err != nil {
+		h.logUnheard(r, err)
+	}
+}
+
+// send tries to deliver a report. It returns an error only if a repetition may help.
+func (h *handler) send(ctx context.Context, r *report) error {
+	c, j := h.w.Client, r.job
+	name := j.ID
+	if !r.success {
+		name = j.delivery()
+	}
+	words := slices.Concat([]any{r.command, name}, r.options, r.revision.options(r.command))
+	changed, err := c.tell(ctx, r.first, c.answerTime, j, words...)
+	switch {
+	case err == nil, errors.Is(err, errElsewhere):
+		if changed.value == 0 && j.retries() {
+			h.log.Warn("disqo: another worker may have the job by now", "id", j.ID, "command", r.command)
+		}
+	case h.simplify(r, err):
+		return h.send(ctx, r)
+	case isRefusal(err):
+		h.logUnheard(r, err)
+	default:
+		return err
+	}
+	return nil
+}
+
+// simplify removes the part of a report that an older or full node may have refused, and reports whether there was one.
+func (h *handler) simplify(r *report, err error) bool {
+	begins := func(option string) bool { return len(r.options) > 0 && r.options[0] == option }
+	log := h.log.With("id", r.job.ID, "queue", r.job.Queue, "error", err)
+	unrevised := len(r.revision.options(r.command)) > 0 && refusesRevision(err)
+	switch short := withShortReason(r.options, err); {
+	case begins("RESULT") && (isRefusal(err) || isFull(err)):
+		h.dropResult(r.job, err)
+		r.options = nil
+	case short != nil:
+		r.options = short
+	case unrevised && r.revision.instead != nil:
+		r.command, r.options = r.revision.instead()
+		r.revision = revision{}
+	case unrevised:
+		log.Error("disqo: a job is given back without its new body and TTL")
+		r.revision = revision{}
+	case !isRefusal(err):
+		return false
+	case begins(asFailure):
+		log.Error("disqo: a failed job is acknowledged as done")
+		r.options = nil
+	case begins(yieldPlace):
+		log.Error("disqo: a job is postponed, but keeps its place")
+		r.options = r.options[1:]
+	case begins(restGroup):
+		log.Error("disqo: a job is postponed without its group")
+		r.options = r.options[1:]
+	default:
+		return false
+	}
+	return true
+}
+
+func (h *handler) logUnheard(r *report, err error) {
+	h.log.Error("disqo: the broker did not hear how a job ended, so it comes again", "id", r.job.ID, "command", r.command, "error", err)
+}

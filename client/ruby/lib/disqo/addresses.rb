@@ -1,0 +1,87 @@
+# frozen_string_literal: true
+
+require "openssl"
+require "uri"
+require_relative "node"
+
+module Disqo
+  # Addresses reads a client's URL, and makes a Node for each configured or discovered address.
+  class Addresses
+    # @rbs @configured: Array[Node]
+    attr_reader :configured
+
+    # @rbs (String, Hash[Symbol, untyped], Integer) -> void
+    def initialize(text, options, default_port)
+      @urls = text.split(",").map { |address| parse(address) }
+      raise ArgumentError, "no address of a node" if @urls.empty?
+
+      @options = options
+      @process_name = ProcessName.new
+      urls = @urls.map { |url| redis_url(url.hostname, url.port || default_port) }
+      @configured = urls.uniq.map { |url| Node.new(url, options, @process_name) }
+    end
+
+    # Whether the URL allows discovery.
+    # @rbs () -> bool
+    def discover?
+      values = @urls.filter_map { |url| URI.decode_www_form(url.query.to_s).to_h["discover"] }
+      wrong = (values - %w[true false]).first
+      raise ArgumentError, "discover is true or false, not #{wrong.inspect}" if wrong
+
+      !values.include?("false")
+    end
+
+    # Returns the node for an entry of HELLO, unless its address is configured or unusable.
+    # @rbs (String, String, Integer) -> Node?
+    def discovered(id, host, port)
+      url = redis_url(host, port)
+      return if host.empty? || @configured.any? { |node| node.url == url }
+
+      Node.new(url, options_at(url), @process_name, id: id)
+    rescue URI::Error
+      nil
+    end
+
+    private
+
+    # @rbs (String) -> URI::Generic
+    def parse(text)
+      url = URI(text.include?("://") ? text.strip : "disqo://#{text.strip}")
+      raise ArgumentError, "no host in the address #{text.inspect}" if url.host.to_s.empty?
+
+      url
+    end
+
+    # @rbs (String, Integer) -> URI::Generic
+    def redis_url(host, port)
+      url = @urls.first.dup
+      url.scheme = %w[disqos rediss].include?(url.scheme) ? "rediss" : "redis"
+      url.hostname = host
+      url.port = port
+      url
+    end
+
+    # The redis gem accepts only a certificate for the host that it dials. So a callback checks the names instead.
+    # @rbs (URI::Generic) -> Hash[Symbol, untyped]
+    def options_at(url)
+      params = @options[:ssl_params].to_h
+      tls = url.scheme == "rediss" || @options[:ssl]
+      return @options unless tls && params.fetch(:verify_hostname, true)
+
+      check = name_check([url, *@urls].map(&:hostname), params[:verify_callback])
+      @options.merge(ssl_params: params.merge(verify_hostname: false, verify_callback: check))
+    end
+
+    # OpenSSL calls the check for each certificate of the chain. The node's own has depth 0.
+    # @rbs (Array[String], Proc?) -> Proc
+    def name_check(names, users_check)
+      lambda do |valid, store|
+        if valid && store.error_depth.zero?
+          valid = names.any? { |name| OpenSSL::SSL.verify_certificate_identity(store.current_cert, name) }
+        end
+        users_check ? users_check.call(valid, store) : valid
+      end
+    end
+  end
+  private_constant :Addresses
+end

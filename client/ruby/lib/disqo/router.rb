@@ -1,0 +1,147 @@
+# frozen_string_literal: true
+
+require_relative "errors"
+require_relative "timing"
+
+module Disqo
+  # Router sends commands to the nodes, and applies the table of errors in the client contract. It returns errors as
+  # replies instead of raising them. A limit is the time in seconds for one node's reply.
+  class Router
+    LONGEST_PAUSE = 1 # seconds before a command is repeated
+    SLOW_FAILURE = 1  # seconds after which a failure to connect counts as a timeout
+
+    # @rbs (Nodes, Logger) -> void
+    def initialize(nodes, logger)
+      @nodes = nodes
+      @logger = logger
+    end
+
+    # Returns a reply for each command. With repeat, a command may run twice. Commands that a healthy node could not
+    # take yet are sent again within so many seconds. The block is that of Node#run.
+    # @rbs (Array[Array[untyped]], Numeric, ?repeat: bool, ?within: Numeric) -> Array[untyped]
+    def run(commands, limit, repeat: true, within: 0, &block)
+      over = Timing.now + within
+      results = Array.new(commands.size, silence)
+      pending = commands.each_index.to_a
+      (1..).each do |round|
+        pending = try_nodes(commands, pending, results, limit, repeat, &block)
+        return results if pending.empty? || Timing.now >= over
+
+        sleep(Timing.pause(round, LONGEST_PAUSE))
+      end
+    end
+
+    # Returns the reply of the first node that takes a command, which the block makes anew for each node.
+    # @rbs (Numeric) { () -> Array[untyped] } -> untyped
+    def first_reply(limit)
+      reply = silence
+      @nodes.each_candidate do |node|
+        reply = ask(node, [yield], limit).first
+        break unless try_next?(reply, true)
+      end
+      reply
+    end
+
+    # Yields the reply of one node after another, beginning with the preferred one unless it is avoided.
+    # @rbs (Node, Array[untyped], Numeric) { (untyped, Node) -> void } -> void
+    def each_reply(preferred, words, limit)
+      asked = preferred if @nodes.ready?(preferred)
+      yield ask(asked, [words], limit).first, asked if asked
+      @nodes.each_candidate { |node| yield ask(node, [words], limit).first, node unless node.equal?(asked) }
+    end
+
+    # Sends a command about a job, first to the node that has delivered it. An old node that lacks the job answers NOJOB
+    # or 0 without asking the holders, so those replies count only if no other node knows better.
+    # @rbs (Node, Array[untyped], Numeric) -> untyped
+    def tell(origin, words, limit)
+      replies = []
+      each_reply(origin, words, limit) do |reply, node|
+        return reply if final?(reply, node.equal?(origin) || %w[ACKJOB WORKING].include?(words.first))
+
+        replies << reply
+      end
+      replies.grep(Refused).first || replies.grep(Integer).first || replies.first || silence
+    end
+
+    private
+
+    # @rbs () -> Unreachable
+    def silence = Unreachable.new("no node answers: #{@nodes.ranked.map(&:address).join(', ')}")
+
+    # @rbs (untyped, bool) -> bool
+    def final?(reply, zero_counts)
+      case reply
+      when Refused then !%w[NOJOB OOM].include?(reply.code)
+      when Error then false
+      else zero_counts || reply != 0
+      end
+    end
+
+    # Each node gets the pending commands that no earlier one has taken. Returns those that are worth another round.
+    # @rbs (Array[Array[untyped]], Array[Integer], Array[untyped], Numeric, bool) -> Array[Integer]
+    def try_nodes(commands, pending, results, limit, repeat, &block)
+      return pending if pending.empty?
+
+      again = []
+      @nodes.each_candidate do |node|
+        replies = pending.zip(ask(node, pending.map { |i| commands[i] }, limit, certain: !repeat, &block))
+        replies.each { |i, reply| results[i] = reply unless says_less?(reply, results[i]) }
+        again.concat(replies.filter_map { |i, reply| i if repeat_here?(reply, repeat) })
+        pending = replies.filter_map { |i, reply| i if try_next?(reply, repeat) }
+        break if pending.empty?
+      end
+      pending & again
+    end
+
+    # A later error must not hide that the command may have been executed, or why a node refused it.
+    # @rbs (untyped, untyped) -> bool
+    def says_less?(reply, earlier)
+      return reply.is_a?(Error) && !uncertain?(reply) if uncertain?(earlier)
+
+      reply.is_a?(Unreachable) && (earlier.is_a?(Refused) || earlier.disk_full?)
+    end
+
+    # @rbs (untyped) -> bool
+    def uncertain?(reply) = reply.is_a?(Refused) ? reply.uncertain? : reply.is_a?(Unanswered)
+
+    # @rbs (untyped, bool) -> bool
+    def repeat_here?(reply, repeat)
+      return false unless reply.is_a?(Refused)
+
+      reply.uncertain? ? repeat : reply.again?
+    end
+
+    # @rbs (untyped, bool) -> bool?
+    def try_next?(reply, repeat)
+      case reply
+      when Unreachable then true
+      when Unanswered then repeat
+      when Refused then reply.elsewhere? || reply.busy? || repeat_here?(reply, repeat)
+      end
+    end
+
+    # Sends the commands to a node, and notes whether it works.
+    # @rbs (Node, Array[Array[untyped]], Numeric, ?certain: bool) -> Array[untyped]
+    def ask(node, commands, limit, certain: false, &block)
+      started = Timing.now
+      replies = node.run(commands, limit, certain: certain, &block)
+      if replies.all? { |reply| reply.is_a?(Refused) && reply.elsewhere? }
+        raise Unreachable, "#{node.address}: #{replies.first.message}"
+      end
+
+      @nodes.answered(node)
+      replies
+    rescue Error => e
+      silent = !replies && Timing.now - started >= (e.is_a?(Unanswered) ? limit : SLOW_FAILURE)
+      broke_once = certain && e.is_a?(Unanswered) && !silent # the next call reconnects to the same address
+      avoid(node, e, silent) unless broke_once || e.is_a?(Refused)
+      Array.new(commands.size, e)
+    end
+
+    # @rbs (Node, Error, bool) -> void
+    def avoid(node, error, silent)
+      @logger.warn("disqo: a node is not used for a moment: #{error.message}") if @nodes.lost(node, silent: silent)
+    end
+  end
+  private_constant :Router
+end

@@ -1,0 +1,47 @@
+package cluster
+
+import (
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+)
+
+func TestWhoIsReplaced(t *testing.T) {
+	t.Parallel()
+	for name, test := range map[string]struct {
+		id       string
+		meta     meta
+		replaces bool
+	}{
+		"the same address":      {"new", meta{epoch: 9, ip: loopback(1), bus: 1}, true},
+		"the same name":         {"new", meta{epoch: 9, ip: loopback(3), bus: 1, hostname: "a"}, true},
+		"another port":          {"new", meta{epoch: 9, ip: loopback(1), bus: 2, hostname: "a"}, false},
+		"an earlier process":    {"new", meta{epoch: 1, ip: loopback(1), bus: 1}, false},
+		"a member that is back": {"member", meta{epoch: 9, ip: loopback(1), bus: 1}, false},
+	} {
+		r, now := peerTable{}, time.Now()
+		r.setAlive("old", meta{epoch: 5, ip: loopback(1), bus: 1, hostname: "a"}, now)
+		r.setAlive("member", meta{epoch: 5, ip: loopback(2), bus: 1}, now)
+		r.setAlive(test.id, test.meta, now)
+		r.findReplaced(now)
+		require.Equal(t, test.replaces, r["old"].replaced(), name)
+		require.False(t, r.findReplaced(now), name)
+	}
+}
+
+func TestReplacedNodesDoNotPileUp(t *testing.T) {
+	t.Parallel()
+	c, now := &Cluster{id: newID(), peers: peerTable{}}, time.Now()
+	for i := range int64(replacedMax + 1) {
+		c.peers.setReplaced(entry{id: newID(), at: now.UnixMilli() - i}, now)
+	}
+	for range overdueChecks + 1 {
+		require.Empty(t, c.peers.tombstones())
+		c.checkReplacements()
+	}
+	require.Len(t, c.peers.tombstones(), 1)
+	require.Len(t, c.peers.overdue(now.Add(replacedTime)), replacedMax)
+	c.peers.addSaved(Member{ID: newID()}, now)
+	require.Empty(t, c.peers.overdue(now.Add(replacedTime)), "a member is missing")
+}

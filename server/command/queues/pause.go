@@ -1,0 +1,104 @@
+package queues
+
+import (
+	"github.com/disqo/disqo/server/command/fanout"
+	"github.com/disqo/disqo/server/internal/arg"
+	"github.com/disqo/disqo/server/internal/fault"
+	"github.com/disqo/disqo/server/session"
+	"github.com/disqo/disqo/store"
+)
+
+// pauseArgs has the options of PAUSE.
+type pauseArgs struct {
+	pause store.Pause
+	set   bool // false: the command only shows the state
+	scope arg.Scope
+}
+
+func parsePause(args [][]byte) (a pauseArgs, err error) {
+	for i, word := range args[2:] {
+		switch {
+		case arg.Is(word, "none"):
+			a.pause, a.set = 0, true
+		case arg.Is(word, "in"):
+			a.pause, a.set = a.pause|store.PauseIn, true
+		case arg.Is(word, "out"):
+			a.pause, a.set = a.pause|store.PauseOut, true
+		case arg.Is(word, "all"):
+			a.pause, a.set = store.PauseIn|store.PauseOut, true
+		case arg.Is(word, "state"), a.scope.Take(word):
+		default:
+			return a, arg.UsageError(fault.ErrSyntax, "PAUSE", args, i+2)
+		}
+	}
+	return a, nil
+}
+
+// PAUSE queue option [option ...]. The options replace the current state. The option state only shows it.
+func Pause(s *session.Session, args [][]byte) {
+	state, err := runPause(s, args)
+	if err != nil {
+		s.Fail(err)
+		return
+	}
+	s.Reply.Status(state.String())
+}
+
+func runPause(s *session.Session, args [][]byte) (store.Pause, error) {
+	name := args[1]
+	if err := arg.CheckQueueName(name, s.Config.Get()); err != nil {
+		return 0, err
+	}
+	a, err := parsePause(args)
+	if err != nil {
+		return 0, err
+	}
+	if a.scope == arg.ScopeCluster && !a.set && !s.Node.Queues.HasImportHold(name) { // a pause-tube must not become a lasting pause
+		a.pause, a.set = s.Node.Queues.OperatorPause(name), true
+	}
+	if a.set {
+		sharedList := !s.Node.Peers.Standalone() && s.Node.Leader.IsList(name) // a list is the same at all nodes, and so is its pause
+		forAll := a.scope.Resolve(s.Config.Get()) != arg.ScopeLocal            // also without peers, because nodes may join
+		if err := s.Node.Queues.SetPause(name, a.pause, forAll || sharedList, &s.Logged); err != nil {
+			return 0, err
+		}
+	}
+	state := s.Node.Shards.PauseState(name)
+	if s.Scope(a.scope) != arg.ScopeUnified || !s.MayFanOut() {
+		return state, nil
+	}
+	q, err := s.BeginFanOut()
+	if err != nil {
+		return 0, err
+	}
+	if a.set {
+		q.Find(nil) // the question follows the pause over each link, and every version answers it
+	} else if state, err = pauseInCluster(q, name); err != nil {
+		return 0, err
+	}
+	if !q.Complete() {
+		return 0, q.Incomplete("the pause is '" + state.String() + "' at the nodes that answered")
+	}
+	return state, nil
+}
+
+// PausePart is the name of the part that PauseState runs.
+const PausePart = "pause-state"
+
+// pauseInCluster returns the directions in which a queue is paused at some node.
+func pauseInCluster(q *session.FanOut, name []byte) (state store.Pause, err error) {
+	answers, err := q.AskAll(PausePart, name)
+	for _, a := range answers {
+		pause, err := fanout.ReadRecord[store.Pause](a)
+		if err != nil {
+			return 0, err
+		}
+		state |= pause
+	}
+	return state, err
+}
+
+// PauseState is the part "pause-state queue".
+func PauseState(s *session.Session, args [][]byte) {
+	fanout.ReplyRecords(s, []store.Pause{s.Node.Shards.PauseState(args[1])})
+}

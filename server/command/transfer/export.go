@@ -1,0 +1,139 @@
+package transfer
+
+import (
+	"bytes"
+	"fmt"
+
+	"github.com/disqo/disqo/server/acl"
+	"github.com/disqo/disqo/server/dump"
+	"github.com/disqo/disqo/server/internal/arg"
+	"github.com/disqo/disqo/server/internal/fault"
+	"github.com/disqo/disqo/server/node/search"
+	"github.com/disqo/disqo/server/session"
+)
+
+const (
+	errExportCursor fault.Reply = "ERR invalid cursor; begin with 0, and then send the cursor of the last reply"
+	errExportRight  fault.Reply = "NOPERM this user may not run JSCAN, so it may not export jobs"
+)
+
+// Export is EXPORT JOBS|OTHER cursor [MATCH pattern]... [STATE state]..., and EXPORT LIMITS.
+func Export(s *session.Session, args [][]byte) {
+	if len(args) == 2 && arg.Is(args[1], "LIMITS") {
+		exportLimits(s)
+	} else if err := export(s, args); err != nil {
+		s.Fail(err)
+	}
+}
+
+// exportLimits replies with a sentence for each kind of record that the user's rights leave out.
+func exportLimits(s *session.Session) {
+	var limits []string
+	if !s.Access.User().Every() {
+		limits = append(limits, "it has only the queues that the user may access")
+	}
+	if !exportMayRun(s, "qget") {
+		limits = append(limits, "it has no queue settings, which need QGET")
+	}
+	if !exportMayRun(s, "schedules") {
+		limits = append(limits, "it has no schedules, which need SCHEDULES")
+	}
+	s.Reply.Array(len(limits))
+	for _, limit := range limits {
+		s.Reply.BulkString(limit)
+	}
+}
+
+func exportMayRun(s *session.Session, command string) bool {
+	right, _ := acl.RightFor(command, "")
+	return s.Access.User().May(right)
+}
+
+func export(s *session.Session, args [][]byte) error {
+	if len(args) < 3 {
+		return fault.ErrSyntax
+	}
+	sel, err := exportSelector(args[3:])
+	if err != nil {
+		return err
+	}
+	q, err := s.BeginFanOut()
+	if err != nil {
+		return err
+	}
+	var lines []byte
+	var next string
+	switch {
+	case arg.Is(args[1], "JOBS"):
+		lines, next, err = exportJobs(s, q, string(args[2]), args[3:])
+	case arg.Is(args[1], "OTHER"):
+		lines, next, err = exportOther(s, q, sel, string(args[2]))
+	default:
+		err = fault.ErrSyntax
+	}
+	if err == nil {
+		err = s.Out.MakeRoom(len(lines) + len(next) + 1<<10)
+	}
+	if err != nil {
+		return err
+	}
+	from := len(s.Reply.B)
+	s.Reply.Array(3)
+	s.Reply.BulkString(next)
+	s.Reply.Int(int64(bytes.Count(lines, []byte("\n"))))
+	s.Reply.Bulk(lines)
+	q.MarkIncomplete(from)
+	return nil
+}
+
+// exportSelector reads the options MATCH and STATE.
+func exportSelector(words [][]byte) (*dump.Selector, error) {
+	sel := new(dump.Selector)
+	for ; len(words) > 0; words = words[2:] {
+		switch {
+		case len(words) > 1 && arg.Is(words[0], "MATCH"):
+			sel.Patterns = append(sel.Patterns, string(words[1]))
+		case len(words) > 1 && arg.Is(words[0], "STATE"):
+			sel.States = append(sel.States, string(words[1]))
+		default:
+			return nil, fault.ErrSyntax
+		}
+	}
+	if err := sel.Check(); err != nil {
+		return nil, fault.Reply("ERR " + err.Error())
+	}
+	return sel, nil
+}
+
+// exportCursor is the cursor of EXPORT JOBS. It is valid at any node.
+type exportCursor struct {
+	position uint64 // see search.PositionOf
+	token    uint64 // names the export; see search.Export
+	leader   string // the node that led at the first page
+}
+
+const exportCursorFormat = "%x-%x-%s"
+
+// exportJobs returns the lines of one page, and the next cursor. selection has the options MATCH and STATE.
+func exportJobs(s *session.Session, q *session.FanOut, cursor string, selection [][]byte) (lines []byte, next string, err error) {
+	if !exportMayRun(s, "jscan") {
+		return nil, "", errExportRight
+	}
+	p := exportPage{q: q, selection: selection, bytes: max(1, min(exportPageBytes, s.Out.ReplyLimit()/exportEscapes))}
+	if cursor == "0" {
+		p.exportCursor = exportCursor{token: s.Node.Self.Rand(), leader: s.Node.Self.ID()}
+	} else if _, err := fmt.Sscanf(cursor, exportCursorFormat, &p.position, &p.token, &p.leader); err != nil || p.position >= search.EndPosition {
+		return nil, "", errExportCursor
+	}
+	if err := p.fill(); err != nil {
+		return nil, "", err
+	}
+	if p.end < search.EndPosition {
+		return p.lines, fmt.Sprintf(exportCursorFormat, p.end, p.token, p.leader), nil
+	}
+	if q.Complete() { // otherwise the client may repeat the page
+		_, err = q.AskAll(ExportEndPart, p.step())
+		q.IgnoreSilent()
+	}
+	return p.lines, "0", err
+}

@@ -1,0 +1,158 @@
+package transfer
+
+import (
+	"cmp"
+	"encoding/binary"
+	"sync"
+
+	"github.com/disqo/disqo/server/command/fanout"
+	"github.com/disqo/disqo/server/dump"
+	"github.com/disqo/disqo/server/node/search"
+	"github.com/disqo/disqo/server/session"
+	"github.com/disqo/disqo/store"
+	"github.com/disqo/disqo/store/jobid"
+)
+
+// The names of the parts of EXPORT JOBS.
+const (
+	ExportFindPart  = "export-find"
+	ExportFetchPart = "export-fetch"
+	ExportEndPart   = "export-end"
+)
+
+// exportStep is the first argument of each part.
+type exportStep struct {
+	Token     uint64
+	From, End uint64 // positions
+	Bytes     uint32
+}
+
+// exportStatus is the record in each answer.
+type exportStatus struct {
+	search.Tracking
+	Leads bool
+	Next  uint64 // the position up to which ExportFind has searched
+}
+
+// Entries and ids are packed by hand, because the reflection of fanout.Pack takes longer than all the rest of an export.
+//
+//	id 24 | revision 8 | generation 4 | size 4 | claim 1
+const (
+	exportIDSize    = len(jobid.ID{})
+	exportEntrySize = exportIDSize + 17
+)
+
+func appendExportEntry(dst []byte, e *search.Entry) []byte {
+	dst = binary.LittleEndian.AppendUint64(append(dst, e.ID[:]...), e.Revision)
+	dst = binary.LittleEndian.AppendUint32(binary.LittleEndian.AppendUint32(dst, e.Generation), e.Size)
+	return append(dst, byte(e.Claim))
+}
+
+func exportEntryIn(packed []byte, holder uint16) search.Entry {
+	id, rest := (*jobid.ID)(packed), packed[exportIDSize:exportEntrySize]
+	return search.Entry{
+		Position: search.PositionOf(id), ID: *id, Revision: binary.LittleEndian.Uint64(rest), Generation: binary.LittleEndian.Uint32(rest[8:]),
+		Size: binary.LittleEndian.Uint32(rest[12:]), Claim: search.Claim(rest[16]), Holder: holder,
+	}
+}
+
+// exportBuffers has the memory in which answers are built.
+var exportBuffers = sync.Pool{New: func() any { return new([]byte) }}
+
+// exportTask is a part while it runs.
+type exportTask struct {
+	exportStep
+	s      *session.Session
+	export *search.Export
+	queues dump.Selector
+	states dump.Selector
+	wanted map[string]bool // by queue; nil: all are
+	out    []byte
+}
+
+// runExportTask replies with an exportStatus, with what work has appended to t.out, and with its further texts.
+func runExportTask(s *session.Session, step []byte, selection [][]byte, work func(t *exportTask) (next uint64, texts [][]byte)) {
+	steps, err := fanout.Unpack[exportStep](step, 1)
+	sel, badSelection := exportSelector(selection)
+	if err = cmp.Or(err, badSelection); err != nil {
+		s.Fail(err)
+		return
+	}
+	buffer := exportBuffers.Get().(*[]byte)
+	defer exportBuffers.Put(buffer)
+	t := &exportTask{
+		exportStep: steps[0], s: s, export: s.Node.Searcher.Export(steps[0].Token, steps[0].From == 0), out: (*buffer)[:0],
+		queues: dump.Selector{Patterns: sel.Patterns}, states: dump.Selector{States: sel.States},
+	}
+	if len(sel.Patterns) > 0 || !s.Access.User().Every() {
+		t.wanted = map[string]bool{}
+	}
+	next, texts := work(t)
+	fanout.ReplyRecords(s, []exportStatus{{t.export.Tracking(), s.Node.Leader.Leads(), next}}, append([][]byte{t.out}, texts...)...)
+	*buffer = t.out
+}
+
+// wants reports whether a queue is selected, and the user may access it.
+func (t *exportTask) wants(queue string) bool {
+	if t.wanted == nil {
+		return true
+	}
+	wanted, known := t.wanted[queue]
+	if !known {
+		r := dump.Record{Type: dump.Job}
+		r.SetStoreName(queue)
+		wanted = t.s.Access.User().Queue(queue) && t.queues.Selects(&r)
+		t.wanted[queue] = wanted
+	}
+	return wanted
+}
+
+// ExportFind is the part "export-find exportStep [option of EXPORT]...". Its text has the entries of this node, in order.
+func ExportFind(s *session.Session, args [][]byte) {
+	runExportTask(s, args[1], args[2:], func(t *exportTask) (uint64, [][]byte) {
+		end, bytes := min(t.End, search.EndPosition), int(min(t.Bytes, exportPageBytes))
+		return t.export.Find(t.From, end, bytes, t.wants, func(e *search.Entry) { t.out = appendExportEntry(t.out, e) }), nil
+	})
+}
+
+// ExportFetch is the part "export-fetch exportStep ids [option of EXPORT]...". Its texts are the lines of the selected jobs, and the
+// ids of the jobs that this node does not have.
+func ExportFetch(s *session.Session, args [][]byte) {
+	ids := make([]jobid.ID, len(args[2])/exportIDSize)
+	for i := range ids {
+		ids[i] = jobid.ID(args[2][i*exportIDSize:])
+	}
+	runExportTask(s, args[1], args[3:], func(t *exportTask) (uint64, [][]byte) {
+		now, systemAhead := s.Node.Clock.Now(), s.Node.Time.SystemAhead()
+		var r dump.Record
+		missing := t.export.Fetch(now, ids, func(job store.Exported) {
+			exportRecord(&r, &job, now, systemAhead)
+			if t.wants(job.Queue) && t.states.Selects(&r) {
+				t.out = r.Append(t.out)
+			}
+		})
+		return 0, [][]byte{fanout.Pack(missing...)}
+	})
+}
+
+var exportStates = [...]string{store.Queued: dump.Queued, store.Delayed: dump.Delayed, store.Active: dump.Leased, store.Dead: dump.Dead}
+
+// exportRecord sets r to a job.
+func exportRecord(r *dump.Record, job *store.Exported, now, systemAhead int64) {
+	r.SetJob(job.Job, now)
+	r.Kind, r.State, r.Tail, r.UniqueLeft = job.Kind, exportStates[job.Phase], job.Tail.String(), max(0, job.KeyUntil-now)
+	if job.Phase == store.Delayed {
+		r.Due = job.Due + systemAhead
+	}
+}
+
+// ExportEnd is the part "export-end exportStep".
+func ExportEnd(s *session.Session, args [][]byte) {
+	steps, err := fanout.Unpack[exportStep](args[1], 1)
+	if err != nil {
+		s.Fail(err)
+		return
+	}
+	s.Node.Searcher.EndExport(steps[0].Token)
+	s.Reply.Int(0)
+}

@@ -1,0 +1,148 @@
+package transfer
+
+import (
+	"errors"
+	"time"
+
+	"github.com/disqo/disqo/aof"
+	"github.com/disqo/disqo/server/dump"
+	"github.com/disqo/disqo/server/internal/arg"
+	"github.com/disqo/disqo/server/internal/fault"
+	"github.com/disqo/disqo/server/node/clock"
+	"github.com/disqo/disqo/server/session"
+	"github.com/disqo/disqo/store"
+	"github.com/disqo/disqo/store/jobkind"
+	"github.com/disqo/disqo/store/wire"
+)
+
+// importCopiesWait is how long the jobs of an IMPORT wait for their keys and copies. After that, they are Busy.
+const importCopiesWait = 3 * time.Second
+
+const errImportCopies fault.Limit = "NOREPL no other node can hold a copy now: they have no memory or disk space left, or have paused the queue"
+
+// jobBatch has the jobs that this node adds for one IMPORT. They wait for their copies together.
+type jobBatch struct {
+	s       *session.Session
+	jobs    []jobImport
+	added   chan *jobImport // has room for all, so Added never blocks
+	waiting int
+}
+
+// jobImport is a job of a jobBatch.
+type jobImport struct {
+	item     *importItem
+	restored store.Restored
+	added    chan<- *jobImport
+	waits    bool
+	stays    bool  // it is not withdrawn if it gets too few copies
+	err      error // of Added
+}
+
+// Added implements store.Adder.
+func (j *jobImport) Added(err error) {
+	j.err = err
+	j.added <- j
+}
+
+// startJobs adds jobs at this node, in their order. Call finish for their outcomes.
+func (c *importCall) startJobs(items []*importItem) *jobBatch {
+	n := c.s.Node
+	b := &jobBatch{s: c.s, jobs: make([]jobImport, len(items)), added: make(chan *jobImport, len(items))}
+	deadline, systemAhead, busy := n.Waits.DeadlineIn(importCopiesWait), n.Time.SystemAhead(), map[string]bool{}
+	var spec store.Spec
+	for i, it := range items {
+		j := &b.jobs[i]
+		j.item, j.added, it.outcome = it, b.added, dump.Busy
+		if busy[string(it.name)] { // it must not overtake
+			continue
+		}
+		j.describe(&spec, systemAhead)
+		if c.dryRun {
+			j.settle(n.Queues.PreviewRestore(&spec))
+			continue
+		}
+		found, waits, err := n.Queues.Restore(&spec, &c.s.Logged)
+		if waits {
+			j.waits, j.stays = true, spec.Side != 0
+			b.waiting++
+			if len(it.Unique) == 0 || !n.Leader.IsOrdered(it.name) {
+				continue
+			}
+			b.await(deadline) // until it has its key, the next job of its group could be delivered first
+		} else {
+			j.settle(found, err)
+		}
+		if it.outcome == dump.Busy {
+			busy[string(it.name)] = true
+		}
+	}
+	return b
+}
+
+// describe overwrites a spec with the job. systemAhead is by how many milliseconds the clock of its due time is ahead of this node's.
+func (j *jobImport) describe(spec *store.Spec, systemAhead int64) {
+	r := &j.item.Record
+	j.restored = store.Restored{
+		Kind: r.Kind, Created: r.Created, TTLLeft: r.TTLLeft, Counts: wire.Counts{Nacks: r.Nacks, Redeliveries: r.Redeliveries}, Failure: r.Failure(),
+		Exempt: j.item.exempt,
+	}
+	*spec = store.Spec{
+		ID: r.ID, Queue: j.item.name, Body: r.Body, Delay: r.Delay, Retry: r.Retry, Repl: r.Replicate, Attributes: r.Attributes(),
+		Unique: r.Unique, For: uint32(min((r.UniqueLeft+999)/1000, arg.MaxSeconds)), Tracked: r.Tracked || r.Kind == jobkind.Tube,
+		Restored: &j.restored, Adder: j,
+	}
+	j.restored.Tail = sideNamed(r.Tail)
+	switch {
+	case r.Retry == 0:
+		spec.Repl = 1
+	case r.DefaultReplicate:
+		spec.Repl = 0
+	}
+	if r.State == dump.Delayed {
+		j.restored.Due = r.Due - systemAhead
+	}
+}
+
+// settle gives the job its outcome.
+func (j *jobImport) settle(found store.Presence, err error) {
+	_, taken := err.(*store.Taken)
+	switch it := j.item; {
+	case found != store.Absent:
+		it.outcome = presenceOutcomes[found]
+	case err == nil, err == store.ErrRefused && j.stays:
+		it.outcome = dump.Added
+	case taken:
+		it.outcome = dump.KeyTaken
+	case err == store.ErrRemoved, err == store.ErrTooFewNodes, errors.Is(err, aof.ErrBusy):
+		it.outcome = dump.Busy
+	case err == store.ErrRefused:
+		it.refuse(errImportCopies)
+	default:
+		it.refuse(err)
+	}
+}
+
+// await returns when no job waits any more, or at the deadline.
+func (b *jobBatch) await(deadline clock.Deadline) {
+	for ; b.waiting > 0; b.waiting-- {
+		j, ok := clock.ReceiveBy(deadline, b.added)
+		if !ok {
+			return
+		}
+		j.waits = false
+		j.settle(store.Absent, j.err)
+	}
+}
+
+// finish waits for the copies, and withdraws the jobs that do not get them in time.
+func (b *jobBatch) finish() {
+	n := b.s.Node
+	b.await(n.Waits.DeadlineIn(importCopiesWait))
+	for i := range b.jobs {
+		if j := &b.jobs[i]; j.waits {
+			_, _, _, _ = n.Queues.GiveUp(&j.item.ID, &b.s.Logged) // if the job stays, the next attempt finds it
+		}
+	}
+	b.await(n.Waits.DeadlineIn(0))    // GiveUp adds a job that has enough copies by now
+	b.s.Logged.Add(n.Shards.Logged()) // another goroutine has added the jobs with keys
+}

@@ -1,0 +1,111 @@
+package transfer
+
+import (
+	"slices"
+
+	"github.com/disqo/disqo/server/command/fanout"
+	"github.com/disqo/disqo/server/dump"
+	"github.com/disqo/disqo/server/node/queueing"
+	"github.com/disqo/disqo/server/session"
+	"github.com/disqo/disqo/store"
+	"github.com/disqo/disqo/store/jobid"
+)
+
+// ImportCheckPart is the name of the part that ImportCheck runs.
+const ImportCheckPart = "import-check"
+
+// importProbeSize is the size of a question of that part: ID 24 | queueing.Probe 1.
+const importProbeSize = len(jobid.ID{}) + 1
+
+// presenceOutcomes has the outcome of a job that is not added. It is 0 for store.Absent.
+var presenceOutcomes = [...]dump.Outcome{store.Present: dump.Present, store.Unsettled: dump.Busy, store.HasResult: dump.Finished}
+
+// checkIDs gives an outcome to the jobs that must not be added now. The nodes do not answer at the same moment, so a job or its
+// acknowledgement may pass between them unseen. An answer counts only if it comes twice.
+func (c *importCall) checkIDs(jobs []*importItem) error {
+	probe := queueing.HurryAck
+	switch {
+	case c.dryRun:
+		probe = queueing.OnlyLook
+	case c.force:
+		probe = queueing.ForceAck
+	}
+	probes := slices.Repeat([]queueing.Probe{probe}, len(jobs))
+	first, err := c.probe(jobs, probes)
+	if err != nil {
+		return err
+	}
+	for i := range probes {
+		probes[i] = queueing.OnlyLook
+		if first[i] == store.Absent && !c.dryRun {
+			probes[i] = queueing.ForgetEnd
+		}
+	}
+	c.q.Flush()
+	second, err := c.probe(jobs, probes)
+	if err != nil {
+		return err
+	}
+	busy := map[string]bool{} // later jobs of these queues must not overtake
+	for i, it := range jobs {
+		switch found := second[i]; {
+		case found != first[i], found == store.Unsettled, found == store.Absent && busy[string(it.name)]:
+			it.outcome, busy[string(it.name)] = dump.Busy, true
+		default:
+			it.outcome = presenceOutcomes[found]
+		}
+	}
+	return nil
+}
+
+// probe asks all nodes what they have of some jobs. Without FORCE, most nodes must answer.
+func (c *importCall) probe(jobs []*importItem, probes []queueing.Probe) ([]store.Presence, error) {
+	questions := make([]byte, 0, len(jobs)*importProbeSize)
+	for i, it := range jobs {
+		questions = append(append(questions, it.ID[:]...), byte(probes[i]))
+	}
+	answers, err := c.q.AskAll(ImportCheckPart, questions)
+	if err != nil {
+		return nil, err
+	}
+	if !c.q.Complete() && !c.force && 2*len(answers) <= c.s.Node.Peers.Size() {
+		return nil, c.q.Incomplete("half of the nodes or more are down, or older than 0.5: start or upgrade them, remove them with CLUSTER FORGET, or force the import")
+	}
+	found := make([]store.Presence, len(jobs))
+	for _, a := range answers {
+		codes, _, err := fanout.ReadRecords[byte](a, 0, 0)
+		if err != nil || len(codes) != len(jobs) {
+			return nil, fanout.ErrBadRecords
+		}
+		for i, code := range codes {
+			if int(code) >= len(presenceOutcomes) {
+				return nil, fanout.ErrBadRecords
+			}
+			found[i] = max(found[i], store.Presence(code))
+		}
+	}
+	return found, nil
+}
+
+// ImportCheck is the part "import-check questions". It replies with a store.Presence for each.
+func ImportCheck(s *session.Session, args [][]byte) {
+	count := len(args[1]) / importProbeSize
+	ids, probes := make([]jobid.ID, count), make([]queueing.Probe, count)
+	for i := range ids {
+		question := args[1][i*importProbeSize:]
+		ids[i], probes[i] = jobid.ID(question), queueing.Probe(question[importProbeSize-1])
+	}
+	found, err := s.Node.Queues.ProbeJobs(ids, probes, s.Access.User().Queue, &s.Logged)
+	if logged := s.Logged; err == nil {
+		err = logged.Wait() // also at the client's node, which may hold no copy of the job
+	}
+	if err != nil {
+		s.Fail(err)
+		return
+	}
+	codes := make([]byte, count)
+	for i := range found {
+		codes[i] = byte(found[i])
+	}
+	fanout.ReplyRecords(s, codes)
+}

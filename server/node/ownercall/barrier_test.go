@@ -1,0 +1,63 @@
+package ownercall_test
+
+import (
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/disqo/disqo/server/node/nodetest"
+	"github.com/disqo/disqo/server/node/ownercall"
+	"github.com/disqo/disqo/server/node/shards"
+	"github.com/disqo/disqo/store"
+	"github.com/disqo/disqo/store/jobid"
+	"github.com/disqo/disqo/store/wire"
+)
+
+func TestNoHolderSaysDeadAfterAKick(t *testing.T) {
+	for name, kick := range map[string]func(*nodetest.Node, jobid.ID) *ownercall.Call{
+		"KICK": func(n *nodetest.Node, _ jobid.ID) *ownercall.Call {
+			_, err := n.Queues.Kick([]byte("q"), 1, &shards.AOFPos{})
+			require.NoError(t, err)
+			return n.OwnerCalls.Barrier(func() {})
+		},
+		"KICKJOB": func(n *nodetest.Node, id jobid.ID) *ownercall.Call {
+			_, call := n.OwnerCalls.Run(&wire.Request{Command: wire.Command{Op: wire.OpKick}, Jobs: []wire.Target{{ID: id}}}, func() {}, &shards.AOFPos{})
+			return call
+		},
+	} {
+		for at := range 3 {
+			c := nodetest.NewCluster(t, 3)
+			id := c.Nodes[0].Add("q", 0)
+			c.Run(time.Second)
+			_, err := nodetest.BuryHere(c.Nodes[0].Node, &id, "why")
+			require.NoError(t, err)
+			c.Run(time.Second)
+
+			call := kick(c.Nodes[at], id)
+			for !call.Step(&shards.AOFPos{}) {
+				c.Run(100 * time.Millisecond)
+			}
+			for _, n := range c.Nodes {
+				require.True(t, n.Shards.Get(&id, func(j *store.Job) { require.NotEqual(t, store.Dead, j.State, "%s at node %d", name, at) }))
+			}
+		}
+	}
+}
+
+func TestBarrierWaitsOnlyBrieflyForASilentNode(t *testing.T) {
+	for _, silent := range []bool{false, true} {
+		c := nodetest.NewCluster(t, 3)
+		c.Run(5 * time.Second)
+		call := c.Nodes[0].OwnerCalls.Barrier(func() {})
+		require.False(t, call.Step(&shards.AOFPos{}))
+		if silent {
+			c.Wire = nil
+		}
+		c.Run(100 * time.Millisecond)
+		require.Equal(t, !silent, call.Step(&shards.AOFPos{}))
+		c.Run(200 * time.Millisecond)
+		require.True(t, call.Step(&shards.AOFPos{}))
+		require.NoError(t, call.Err)
+	}
+}

@@ -1,0 +1,50 @@
+package ownercall
+
+import (
+	"slices"
+
+	"github.com/disqo/disqo/server/node/round"
+	"github.com/disqo/disqo/store"
+	"github.com/disqo/disqo/store/jobid"
+	"github.com/disqo/disqo/store/wire"
+)
+
+// One question finds jobs: a request with OpLook, which changes nothing. Its results tell a call who owns each job. Checks of rights
+// and commands with CLUSTER also ask for details, such as the queue and the state. Version 0.4 answers without them, and must then be
+// asked with LOOKUP or the part "sight-jobs".
+
+// Search is a round whose answers are results.
+type Search = round.Round[*wire.Results]
+
+// AskForDetails sends the question of the Search with a number to a node, and reports whether the link has taken it. It locks no shard.
+func (cs *Calls) AskForDetails(number uint64, to uint16, ids ...jobid.ID) bool {
+	request := &wire.Request{Round: number, Command: wire.Command{Op: wire.OpLook}, Describe: true, Jobs: make([]wire.Target, len(ids))}
+	for i, id := range ids {
+		request.Jobs[i].ID = id
+	}
+	return cs.postCommand(to, request.Append, nil)
+}
+
+// Describe returns what this node knows about a job.
+func (cs *Calls) Describe(id *jobid.ID) (d wire.Detail) {
+	cs.shards.ByHash(id.Hash()).Read(func(s *store.Shard) {
+		d.Queue, d.Known = s.QueueOf(id)
+		j, seen, ok := s.Replica(id)
+		if !ok {
+			return
+		}
+		d.Shown, d.Reason, d.Unfit = true, slices.Clone(j.Reason()), cs.isUnfit()
+		d.State, d.Own, d.Serves, d.Generation, d.Number = uint8(seen.State), seen.Own, seen.Serves, seen.Generation, seen.Number
+		d.Size = uint32(len(j.Queue) + len(j.Body) + len(j.WholeReason()))
+		if j.End != nil {
+			d.Size += uint32(len(j.End.Result))
+		}
+	})
+	return d
+}
+
+// Missing returns how many nodes do not answer, but may come back with jobs that no other node knows. A node counts until it is lost.
+func (cs *Calls) Missing() int {
+	v := cs.peers.View()
+	return v.Known.Minus(v.Lost).Minus(round.Answering(v)).Len()
+}

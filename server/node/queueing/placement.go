@@ -1,0 +1,136 @@
+package queueing
+
+import (
+	"errors"
+
+	"github.com/disqo/disqo/replication"
+	"github.com/disqo/disqo/server/node/admission"
+	"github.com/disqo/disqo/server/node/shards"
+	"github.com/disqo/disqo/store"
+)
+
+// ErrNoMemoryForOrder is an error of Add. Its text is for clients.
+var ErrNoMemoryForOrder = errors.New("the leader must hold all jobs of an ORDERED queue, and is above 75% of its maxmemory: raise that, or consume jobs")
+
+// CheckAdd returns why Add would find no memory or too few nodes for jobs that add growth bytes.
+func (qs *Queues) CheckAdd(spec store.Spec, async bool, growth int64) error {
+	return qs.place(&spec, async, growth)
+}
+
+// place decides which nodes hold a job of ADDJOB. If this node has no memory for new work, it passes the job on to others. Only if
+// they have none either, a follow-up uses the reserve: that of this node, or else theirs.
+func (qs *Queues) place(spec *store.Spec, async bool, growth int64) error {
+	copies := qs.complete(spec, async)
+	if !qs.gate.Ample(max(0, growth)) {
+		growth = qs.gate.JobGrowth(growth)
+		if cause := qs.gate.Check(spec.Queue, growth, admission.New); cause != admission.None {
+			err := qs.checkPassingOn(spec, copies, cause)
+			peersMayRefuse := err != nil || qs.peersLimitFollowUp(spec)
+			switch {
+			case peersMayRefuse && qs.fitsReserve(spec, growth):
+			case err == nil, cause == admission.Memory && qs.fitsPeersReserve(spec, copies):
+				spec.External = true
+				return nil
+			default:
+				return qs.gate.Refuse(cause, spec.Queue, err)
+			}
+		}
+	}
+	// Later jobs of an ORDERED queue must wait for this one, so this node must hold it.
+	spec.External = qs.peers.Self.Leaving() && !qs.rules.Book().For(spec.Queue).Ordered()
+	return qs.checkPeers(spec, copies)
+}
+
+// peersLimitFollowUp reports whether too few peers would take a follow-up whatever the size of its queue.
+func (qs *Queues) peersLimitFollowUp(spec *store.Spec) bool {
+	return spec.Reserve && !spec.Replaces && spec.Fair && qs.gate.PeersForLargeQueues() < int(spec.Repl)
+}
+
+func (qs *Queues) fitsReserve(spec *store.Spec, growth int64) bool {
+	if spec.Replaces {
+		return true
+	}
+	return spec.Reserve && qs.gate.Check(spec.Queue, growth, admission.FollowUp) == admission.None
+}
+
+// fitsPeersReserve reports whether other nodes can hold a follow-up. The jobs that they hand over for workers can fill this node far
+// beyond its own reserve.
+func (qs *Queues) fitsPeersReserve(spec *store.Spec, copies int) bool {
+	if !spec.Reserve || qs.rules.Book().For(spec.Queue).Ordered() {
+		return false
+	}
+	if qs.gate.Fair() && qs.gate.HasReserve() { // the queue has used up its part of it
+		return false
+	}
+	return qs.peers.View().Reachable.Len()-qs.gate.PeersWithoutReserve() >= copies
+}
+
+// complete sets Repl, Sync, Unheld, Reserve and Fair. It returns how many nodes must be able to hold the job.
+func (qs *Queues) complete(spec *store.Spec, async bool) (copies int) {
+	qs.fillCopies(spec)
+	spec.Unheld, spec.Reserve = qs.unheld(spec.Queue), admission.ClassOf(spec) == admission.FollowUp
+	spec.Fair = qs.gate.Fair()
+	if async {
+		spec.Sync = 1
+		return int(spec.Repl)
+	}
+	return int(spec.Sync)
+}
+
+// checkPassingOn returns why other nodes cannot hold a job that this node has no memory for.
+func (qs *Queues) checkPassingOn(spec *store.Spec, copies int, cause admission.Cause) error {
+	if qs.shards.MemoryLevel() >= 2 && !spec.Scheduled {
+		return shards.ErrMemory
+	}
+	if cause == admission.LargeQueues {
+		if qs.gate.PeersForLargeQueues() < int(spec.Repl) || qs.returnsToLeader(spec.Queue) {
+			return shards.ErrMemory
+		}
+	}
+	situation := qs.situation(copies)
+	situation.LowMemory = true
+	_, err := replication.Plan(situation)
+	if err == nil && qs.rules.Book().For(spec.Queue).Ordered() {
+		return ErrNoMemoryForOrder
+	}
+	return err
+}
+
+// returnsToLeader reports whether the leader holds all jobs of a queue, so that more nodes give it no more room.
+func (qs *Queues) returnsToLeader(queue []byte) (returns bool) {
+	qs.shards.ByQueue(queue).Read(func(s *store.Shard) { returns = s.IsList(qs.clock.Now(), queue) })
+	return returns || qs.rules.Book().For(queue).Limited()
+}
+
+// checkPeers returns why too few other nodes can hold copies of a job that this node has memory for.
+func (qs *Queues) checkPeers(spec *store.Spec, copies int) error {
+	if copies == 1 && !qs.peers.Self.Leaving() { // this node is enough
+		return nil
+	}
+	situation := qs.situation(copies)
+	switch {
+	case spec.Replaces:
+		situation.Full = 0
+	case spec.Reserve && situation.Full > 0:
+		situation.Full = qs.gate.PeersWithoutReserve()
+	}
+	_, err := replication.Plan(situation)
+	if err == nil {
+		return nil
+	}
+	situation.Full = 0
+	if _, unreachable := replication.Plan(situation); unreachable != nil { // more memory would not help
+		return err
+	}
+	return qs.gate.Refuse(admission.Peers, spec.Queue, err)
+}
+
+func (qs *Queues) situation(copies int) replication.Situation {
+	view := qs.peers.View()
+	return replication.Situation{Copies: copies, Reachable: view.Reachable.Len(), Full: view.Full.Len(), Leaving: qs.peers.Self.Leaving()}
+}
+
+// forNew returns the reservation for the records of new jobs.
+func forNew(spec *store.Spec, bytes int) shards.Reservation {
+	return shards.Reservation{Bytes: bytes, Class: admission.ClassOf(spec).OnDisk()}
+}

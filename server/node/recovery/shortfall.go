@@ -1,0 +1,115 @@
+package recovery
+
+import (
+	"fmt"
+	"math"
+
+	"github.com/disqo/disqo/server/node/peers"
+	"github.com/disqo/disqo/store"
+	"github.com/disqo/disqo/store/nodeset"
+)
+
+// Any goroutine may call the functions in this file. Work passes from the peers to the upkeep, and then to the shards. They are read
+// in that order, so that none is overlooked on its way.
+
+const (
+	countBatch = 2048 // positions that are visited before the shard's lock is released for a moment
+
+	// A count is reused for one millisecond per so many jobs, so that frequent INFO takes a few per cent of a core at most.
+	jobsPerCachedMilli = 1000
+)
+
+// cachedCount is a number of jobs with too few copies.
+type cachedCount struct {
+	jobs   int
+	alive  nodeset.Set
+	checks uint64 // Recovery.checks at that time
+	until  int64  // ms
+}
+
+// Copies returns how many jobs have too few copies now, and how many have got theirs back. A copy is missing from the moment at which
+// nobody reaches its node, until that node or another one has confirmed it. In a healthy cluster, no job is visited.
+func (rc *Recovery) Copies() (sum store.Copies) {
+	h, checks := rc.holders()
+	alive := h.Alive.Minus(h.Restarted.And(h.Unchecked))
+	last, now := rc.counted.Load(), rc.clock.Now()
+	troubled := h.CheckDue || !h.Members.In(alive) || last.jobs > 0 || last.checks != checks
+	for _, sh := range rc.shards.All() {
+		sh.Read(func(s *store.Shard) {
+			sum.Repaired += s.Repaired()
+			troubled = troubled || s.Repairing()
+		})
+	}
+	if !troubled {
+		return sum
+	}
+	unchanged := last.checks == checks && alive.In(last.alive) && last.alive.In(alive)
+	if !unchanged || now >= last.until {
+		f := store.Shortfall{Alive: alive, Doubtful: h.Restarted, MaxCopies: math.MaxInt}
+		rc.count(&f, (*store.Shard).CountMissing)
+		last = &cachedCount{jobs: f.Jobs, alive: alive, checks: checks, until: now + int64(rc.shards.Jobs()/jobsPerCachedMilli)}
+		rc.counted.Store(last)
+	}
+	sum.TooFew = last.jobs
+	return sum
+}
+
+// holders returns which peers count as holders. All are unchecked while the upkeep passes a change to the shards. It also returns
+// Recovery.checks.
+func (rc *Recovery) holders() (peers.Holders, uint64) {
+	h := rc.peers.Holders()
+	if rc.beginningCheck.Load() {
+		h.Unchecked, h.CheckDue = h.Members, true
+	}
+	return h, rc.checks.Load()
+}
+
+func (rc *Recovery) count(f *store.Shortfall, step func(*store.Shard, *store.Shortfall, int64, int) int64) {
+	f.Now = rc.clock.Now()
+	for _, sh := range rc.shards.All() {
+		for pos := int64(0); pos >= 0; {
+			sh.Read(func(s *store.Shard) { pos = step(s, f, pos, countBatch) })
+		}
+	}
+}
+
+// Unfinished returns what this node has to do before the cluster can lose a node, as phrases that follow the node's name. It counts
+// afresh. If it finds something missing that no repair is working on, it starts one.
+func (rc *Recovery) Unfinished() (reasons []string) {
+	h, _ := rc.holders()
+	verifying, repairing, owesEntries := h.CheckDue || !h.Unchecked.And(h.Alive).Empty(), false, false
+	for _, sh := range rc.shards.All() {
+		sh.Read(func(s *store.Shard) {
+			verifying = verifying || s.Verifying(h.Alive)
+			repairing = repairing || s.Repairing()
+			owesEntries = owesEntries || s.OwesEntries(h.Alive)
+		})
+	}
+	keys := &rc.catchUp.keys
+	sendsKeys, allAlive := keys.busy.Load(), h.Members.In(h.Alive)
+	f := store.Shortfall{Alive: h.Alive, MaxCopies: 1 + h.Members.Len()}
+	rc.count(&f, (*store.Shard).CountMissing)
+	rc.count(&f, (*store.Shard).CountMissingResults)
+	if f.Jobs > 0 {
+		reasons = append(reasons, fmt.Sprintf("has %d jobs with too few copies", f.Jobs))
+		if allAlive && !repairing {
+			rc.peers.RequestCheck()
+		}
+	}
+	if f.Results > 0 {
+		reasons = append(reasons, fmt.Sprintf("has %d kept results with too few copies", f.Results))
+		if allAlive && !sendsKeys {
+			keys.requested.Store(true)
+		}
+	}
+	if verifying {
+		reasons = append(reasons, "is checking which copies the others hold")
+	}
+	if sendsKeys {
+		reasons = append(reasons, "is exchanging unique keys and kept results")
+	}
+	if owesEntries {
+		reasons = append(reasons, "is exchanging settings and schedules")
+	}
+	return reasons
+}

@@ -1,0 +1,153 @@
+package schedule
+
+import (
+	"log/slog"
+	"time"
+
+	"github.com/disqo/disqo/cluster/admission"
+	"github.com/disqo/disqo/store"
+	"github.com/disqo/disqo/store/planted"
+	"github.com/disqo/disqo/store/settings"
+)
+
+// missedAfter is in milliseconds. A run is missed if the node was not up until so long after it.
+const missedAfter = 60_000
+
+// state is what a listing shows of a schedule.
+type state struct {
+	settings.Schedule // shares the memory of its strings with the store
+	parsed
+	next    int64 // the time of the next run, or never
+	failure error // why the last attempt of that run has failed here
+}
+
+// entry is a schedule with the plan of this node. It stays the same object as long as the times stay the same.
+type entry struct {
+	state
+	due      int64 // when this node acts
+	index    int32 // in the queue; -1: it is not there
+	failures uint8 // how often the next run has failed here
+	run      *run  // in flight, or nil
+}
+
+// Changed must be called when a stored schedule was set, was deleted or has run, here or at another node. The caller must
+// hold no lock of the store.
+func (s *Scheduler) Changed(name string) {
+	s.mu.Lock() // before the store is read, so that the last caller plans with the latest state
+	stored := s.node.Stored(name)
+	e, restore, isNew := s.follow(stored)
+	var planned state
+	var r *run
+	if e != nil {
+		planned, r = e.state, e.run
+	}
+	s.updateDue()
+	s.mu.Unlock()
+	if r != nil {
+		r.cancelIfOvertaken()
+	}
+	switch {
+	case restore:
+		s.restoreProgress(stored, planned.Schedule)
+	case isNew && planned.times == nil:
+		s.warnings.Say(slog.LevelWarn, admission.Known(name), "a schedule cannot be read; "+
+			"correct what the warning names, see docs/reference/schedules.md", "schedule", name,
+			"warning", s.cache.unreadable(stored.Text))
+	case isNew && s.warning(planned.times) != "":
+		s.warnings.Say(slog.LevelWarn, admission.Known(name), "a schedule may not mean what it seems to; "+
+			"correct what the warning names, see docs/reference/schedules.md", "schedule", name,
+			"warning", s.warning(planned.times))
+	}
+}
+
+// follow makes the plan agree with a stored schedule. e is nil if that is deleted. restore says that the store has lost
+// progress that e still has. isNew says that the schedule is new, or has other times. The caller holds the mutex.
+func (s *Scheduler) follow(stored settings.Schedule) (e *entry, restore, isNew bool) {
+	wall := s.node.SystemTime()
+	e, _ = s.byName.Get(stored.Name)
+	var p parsed
+	if e != nil && e.Text == stored.Text {
+		p = e.parsed
+	} else if stored.Text != "" {
+		p, _ = s.cache.parse(stored.Text) // an unreadable one is listed, and can be deleted
+	}
+	if e != nil && e.Text != stored.Text && !sameTimes(e.times, p.times) {
+		s.queue.put(e, never)
+		s.byName.Delete(e.Name)
+		e = nil
+	}
+	switch {
+	case stored.Text == "":
+		return nil, false, false
+	case e == nil:
+		if s.byName.Len() == 0 {
+			s.ahead = wall - s.node.Now()
+		}
+		e = &entry{state: state{Schedule: stored, parsed: p}, index: -1}
+		s.byName.Set(e.Name, e)
+		s.plan(e, wall, wall)
+		return e, false, true
+	}
+	restore = stored.At != e.At && furtherThan(e.Schedule, stored) && !planted.Is(planted.ResetSchedule)
+	if restore {
+		stored.Ran, stored.Runs = e.Ran, e.Runs
+	}
+	changed := stored.Ran != e.Ran || stored.Text != e.Text
+	e.Schedule, e.parsed = stored, p
+	if changed {
+		s.plan(e, wall, s.awake)
+	}
+	return e, restore, false
+}
+
+// furtherThan reports whether a has more of the history of a schedule than b, which was declared later with the same
+// times. Before the first run, Ran is the time of the declaration, and the first one counts.
+func furtherThan(a, b settings.Schedule) bool {
+	if b.Runs == 0 {
+		return a.Runs > 0 || a.Ran < b.Ran
+	}
+	return a.Runs >= b.Runs && a.Ran > b.Ran
+}
+
+// restoreProgress is called when a schedule was declared again at a node that did not know all of its runs, or not the
+// schedule itself. It sends all nodes the progress that this one had, unless the store has changed since stored was read.
+func (s *Scheduler) restoreProgress(stored, had settings.Schedule) {
+	if had.Runs == 0 { // the other nodes take an earlier time only from a later declaration
+		had.At++
+	}
+	// Without space in the AOF, another node does it.
+	_ = s.node.Update(had.Name, len(had.Text), true, func(t Table, now int64, fx *store.Effects) {
+		if t.ScheduleOf(had.Name) == stored {
+			t.AmendSchedule(had, fx)
+		}
+	})
+}
+
+// plan finds the time of the next run. A run is missed if it was long before awake. So one that waits behind others, or
+// for its retry, is never missed. The caller holds the mutex.
+func (s *Scheduler) plan(e *entry, wall, awake int64) {
+	from := e.Ran
+	if wall < from && e.after(wall, e.after(wall, wall)) <= from {
+		// The clock was set back. A schedule that runs more often than once in the repeated time goes on; another one would
+		// run twice at the same time.
+		from = wall
+	}
+	next := e.after(from, from)
+	if next < awake-missedAfter && !e.catchUp {
+		next = e.after(from, awake)
+	}
+	e.next, e.failures, e.failure = next, 0, nil
+	s.queue.put(e, next)
+}
+
+// after returns the first time after t for a schedule that ran at last, never if there is none.
+func (st *state) after(last, t int64) int64 {
+	if t == never || st.times == nil {
+		return never
+	}
+	next := st.times.Next(time.UnixMilli(last), time.UnixMilli(t))
+	if next.IsZero() {
+		return never
+	}
+	return next.UnixMilli()
+}

@@ -1,0 +1,129 @@
+package schedule
+
+import (
+	"encoding/json"
+	"errors"
+	"fmt"
+	"sync"
+
+	"github.com/disqo/disqo/server/node/cron"
+	"github.com/disqo/disqo/store"
+)
+
+// storedText is the text of a schedule in the store, as JSON. Version 0.2 reads it too, without Cron.
+type storedText struct {
+	storedWhen
+	CatchUp bool     `json:"catchUp,omitempty"`
+	Add     [][]byte `json:"add"`
+}
+
+// storedWhen says when a schedule runs.
+type storedWhen struct {
+	When string `json:"when"`           // as version 0.2 reads it
+	Cron string `json:"cron,omitempty"` // as it was declared, if that version would not understand it
+
+	// The cron.Zone of the node that declared an expression without a zone. Versions before 0.4 neither write nor read it: each
+	// node then uses its own.
+	Zone        string `json:"zone,omitempty"`
+	UnknownZone string `json:"unknownZone,omitempty"`
+}
+
+// times reads the expression. local is the zone of this node.
+func (w storedWhen) times(local *cron.Zone) (times *cron.Times, err error) {
+	if w.Cron != "" {
+		times, err = cron.Parse(w.Cron)
+	} else {
+		times, err = cron.ParseLegacy(w.When)
+	}
+	zone := local
+	if err == nil && w.Zone != "" {
+		zone, err = cron.LoadZone(w.Zone, w.UnknownZone)
+	}
+	if err != nil {
+		return nil, err
+	}
+	return times.In(zone), nil
+}
+
+// encode returns the text of a schedule whose expression means times.
+func encode(s *Schedule, times *cron.Times) (string, error) {
+	size := 0
+	for _, word := range s.Add {
+		size += len(word) + 1
+	}
+	if size > store.MaxSchedule { // a refusal must not cost a copy of the job
+		return "", ErrTooLong
+	}
+	when := storedWhen{When: times.Legacy(s.When)}
+	if when.When != s.When {
+		when.Cron = s.When
+	}
+	if zone := times.ImpliedZone(); times.NeedsZone() {
+		when.Zone, when.UnknownZone = zone.Name, zone.Unknown
+	}
+	text, err := json.Marshal(storedText{when, s.CatchUp, s.Add})
+	if err != nil || len(text) > store.MaxSchedule {
+		return "", ErrTooLong
+	}
+	return string(text), nil
+}
+
+var errText = errors.New("its text is damaged, or that of a later version")
+
+// decode reads the text of a schedule. If there is an error, the result has no job.
+func decode(text string) (t storedText, err error) {
+	if json.Unmarshal([]byte(text), &t) != nil || len(t.Add) == 0 {
+		return storedText{storedWhen: t.storedWhen}, errText
+	}
+	return t, nil
+}
+
+// parsed is what a node makes of the text of a schedule, without the job.
+type parsed struct {
+	times   *cron.Times // nil: this node cannot read the schedule
+	queue   string      // "" if that is not known
+	catchUp bool
+}
+
+// timesCache has expressions that were read lately. Many schedules have the same one: they share its memory, and it is
+// parsed once. It is safe for concurrent use.
+type timesCache struct {
+	local *cron.Zone // of this node
+
+	mu     sync.Mutex
+	byWhen map[storedWhen]*cron.Times
+}
+
+const timesCacheMax = 2048 // more than the minutes of a day
+
+// parse reads the text of a schedule. The error says why it has no times.
+func (c *timesCache) parse(text string) (p parsed, err error) {
+	t, err := decode(text)
+	if err != nil {
+		return p, err
+	}
+	p.queue, p.catchUp = string(t.Add[0]), t.CatchUp
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	p.times = c.byWhen[t.storedWhen]
+	if p.times != nil {
+		return p, nil
+	}
+	if p.times, err = t.times(c.local); err != nil {
+		return p, err
+	}
+	if c.byWhen == nil || len(c.byWhen) == timesCacheMax {
+		c.byWhen = map[storedWhen]*cron.Times{}
+	}
+	c.byWhen[t.storedWhen] = p.times
+	return p, nil
+}
+
+// sameTimes reports whether two schedules can be read, and run at the same times.
+func sameTimes(a, b *cron.Times) bool { return a != nil && b != nil && (a == b || a.Equal(b)) }
+
+// unreadable returns the warning for a schedule without times.
+func (c *timesCache) unreadable(text string) string {
+	_, err := c.parse(text)
+	return fmt.Sprintf("this node cannot read it, and does not run it: %v", err)
+}

@@ -1,0 +1,62 @@
+package schedule
+
+import (
+	"errors"
+	"fmt"
+
+	"github.com/disqo/disqo/store"
+	"github.com/disqo/disqo/store/settings"
+)
+
+// NameMax is the longest name of a schedule in bytes: the keys of its jobs have it.
+const NameMax = 400
+
+// StoredFrom calls yield with the schedules and their queues, from a name on, until yield returns false. It holds the mutex.
+func (s *Scheduler) StoredFrom(name string, yield func(sc settings.Schedule, queue string) bool) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.byName.Ascend(name, func(_ string, e *entry) bool { return yield(e.Schedule, e.queue) })
+}
+
+// CheckStored returns an error unless this node can run an exported schedule, and its jobs go to queue.
+func (s *Scheduler) CheckStored(sc settings.Schedule, queue string) error {
+	if len(sc.Name) == 0 || len(sc.Name) > NameMax {
+		return fmt.Errorf("the name of a schedule has 1 to %d bytes", NameMax)
+	}
+	if len(sc.Text) > store.MaxSchedule {
+		return ErrTooLong
+	}
+	p, err := s.cache.parse(sc.Text)
+	if err != nil {
+		return fmt.Errorf("this node cannot read the schedule: %w", err)
+	}
+	if p.queue != queue {
+		return errors.New("the text of the schedule names another queue than its record; create it with SCHEDULE")
+	}
+	text, _ := decode(sc.Text) // parse has read it
+	_, err = s.options.Job(text.Add)
+	return err
+}
+
+// Restore adds a schedule that CheckStored has accepted, unless there is one with its name. It keeps its time zone and its count
+// of runs, but does not catch up with the runs since its export.
+func (s *Scheduler) Restore(st Store, sc settings.Schedule) (added bool, err error) {
+	wall, room := s.node.SystemTime(), true
+	err = st.Update(sc.Name, len(sc.Name)+2*len(sc.Text), false, func(t Table, now int64, fx *store.Effects) { // two records
+		old := t.ScheduleOf(sc.Name)
+		if old.Text != "" {
+			return
+		}
+		room = t.SetSchedule(max(now, old.At+2), sc.Name, sc.Text, wall, fx)
+		added = room
+		if added && sc.Runs > 0 {
+			stored := t.ScheduleOf(sc.Name)
+			stored.Runs = sc.Runs
+			t.AmendSchedule(stored, fx)
+		}
+	})
+	if !room {
+		return false, ErrTooMany
+	}
+	return added, err
+}

@@ -1,0 +1,201 @@
+package shards
+
+import (
+	"cmp"
+	"slices"
+
+	"github.com/disqo/disqo/store"
+)
+
+// AtomicAOFBytes is how much a TxLock writes to the AOF in one piece. A larger one is split between two of its changes.
+const AtomicAOFBytes = 32 << 20
+
+// TxLock makes several changes atomic. Between Begin and End, only its owner changes the shards that it has:
+//
+//   - Other changes wait at the gates of these shards, and so do QueueLen and List. The shards' locks are free between
+//     two changes, so INFO and the like go on.
+//   - The records of all changes are appended as one batch, and then their messages are posted.
+//   - Waiting consumers get jobs only after the last change.
+//
+// Meanwhile the owner must not wait for anything but space in the AOF. Only one goroutine may use a TxLock, and it can be
+// used again after End.
+type TxLock struct {
+	outer, inner Shards // without and with this transaction lock
+
+	shards   []*Shard      // in the order in which they are locked
+	journal  *Journal      // the AOF at Begin, or nil; it is not switched off before End
+	reserved Reservation   // for the records in fx and those of the next changes
+	fx       store.Effects // the records and messages so far, and the queues that are still to be served
+	frame    []byte        // buffer for messages
+	serving  bool          // End serves the waiting consumers
+	outcomes []outcome     // of the changes so far
+	after    []func()      // End calls these when the shards are free
+	logged   AOFPos
+}
+
+// NewTxLock returns a TxLock without shards.
+func (ss *Shards) NewTxLock() *TxLock {
+	h := &TxLock{outer: *ss.plain}
+	h.inner = Shards{state: ss.state, txLock: h}
+	return h
+}
+
+// Shards returns what the owner reads and changes the shards through, between Begin and End.
+func (h *TxLock) Shards() *Shards { return &h.inner }
+
+// InTxLock reports whether these are the Shards of a TxLock.
+func (ss *Shards) InTxLock() bool { return ss.txLock != nil }
+
+// Reserve makes sure that the AOF has space for the next changes. It needs a TxLock.
+func (ss *Shards) Reserve(need Reservation) error { return ss.txLock.reserve(need) }
+
+// AfterTxLock calls do when the shards are free. It needs a TxLock.
+func (ss *Shards) AfterTxLock(do func()) { ss.txLock.after = append(ss.txLock.after, do) }
+
+// Include adds the shard of a queue to those that Begin takes.
+func (h *TxLock) Include(queue []byte) {
+	sh := h.outer.ByQueue(queue)
+	at, found := slices.BinarySearchFunc(h.shards, sh, func(a, b *Shard) int { return cmp.Compare(a.number, b.number) })
+	if !found {
+		h.shards = slices.Insert(h.shards, at, sh)
+	}
+}
+
+// IncludeAll makes Begin take all shards.
+func (h *TxLock) IncludeAll() {
+	h.shards = append(h.shards[:0], h.outer.all...)
+}
+
+// Begin takes the shards. writes says that the owner will change something.
+// An error means that the AOF has no space for that: the TxLock has ended then.
+func (h *TxLock) Begin(writes bool) error {
+	// If the disk is full, wait here and not behind the gates, where the compactor cannot make space.
+	if j := h.outer.journal.Load(); writes && j != nil {
+		if err := j.reserve(ForJobs(1)); err == nil {
+			j.unreserve(ForJobs(1))
+		} else if h.outer.journal.Load() == j {
+			h.shards = h.shards[:0]
+			return err
+		}
+	}
+	for _, sh := range h.shards {
+		sh.gate.Lock()
+		sh.setTxLocked(true)
+	}
+	h.journal = h.outer.journal.Load()
+	return nil
+}
+
+func (sh *Shard) setTxLocked(txLocked bool) {
+	sh.mu.Lock()
+	defer sh.mu.Unlock()
+	sh.txLocked = txLocked
+}
+
+// End serves the waiting consumers, writes to the AOF, and releases the shards. It adds to logged what must be safe before
+// the owner's client may get its answers.
+func (h *TxLock) End(logged *AOFPos) {
+	h.release()
+	logged.Add(h.logged)
+	for i := range h.outcomes {
+		h.outcomes[i].logged = h.logged
+		h.outer.carryOut(&h.outcomes[i])
+	}
+	for _, do := range h.after {
+		do()
+	}
+	h.after = nil
+	clear(h.outcomes)
+	h.outcomes, h.logged = h.outcomes[:0], (AOFPos{})
+	if cap(h.outcomes) > keptOutcomes {
+		h.outcomes = nil
+	}
+}
+
+// keptOutcomes is for how many changes a TxLock keeps memory after End.
+const keptOutcomes = 8
+
+// release serves the waiting consumers, appends the records, and frees the shards. It frees them even if a change panics.
+func (h *TxLock) release() {
+	defer func() {
+		h.flush()
+		for _, sh := range h.shards {
+			sh.setTxLocked(false)
+			sh.gate.Unlock()
+		}
+		h.shards, h.journal, h.fx.Unserved, h.serving = h.shards[:0], nil, nil, false
+	}()
+	h.serving = true
+	for _, queue := range h.fx.Unserved {
+		name := []byte(queue)
+		h.run(&h.outer, h.outer.ByQueue(name), nil, func(s *store.Shard, now int64, fx *store.Effects) { s.Serve(now, name, fx) })
+	}
+}
+
+// apply runs a change of the lock's owner. Its records wait for End, unless the batch has reached AtomicAOFBytes.
+func (h *TxLock) apply(ss *Shards, sh, second *Shard, need Reservation, do Change) error {
+	if max(h.unlogged(), len(h.fx.Outbox.Buf)) >= AtomicAOFBytes {
+		h.flush()
+	}
+	if err := h.reserve(need); err != nil {
+		return err
+	}
+	h.run(ss, sh, second, do)
+	return nil
+}
+
+// unlogged returns the size of the records that are not appended yet.
+func (h *TxLock) unlogged() int { return FramedSize(&h.fx.Journal) }
+
+// reserve makes sure that the AOF has space for the records so far, and for need. A caller may have only one reservation,
+// so it is replaced by a larger one, which doubles for a long series of changes. After an error, the records so far
+// still have the space that was granted for them.
+func (h *TxLock) reserve(need Reservation) error {
+	unlogged := h.unlogged()
+	covered := unlogged+need.Bytes <= h.reserved.Bytes && need.Class >= h.reserved.Class
+	if h.journal == nil || need.Bytes == 0 || covered {
+		return nil
+	}
+	h.journal.unreserve(h.reserved)
+	h.reserved = Reservation{}
+	need.Bytes += max(unlogged, min(2*unlogged, AtomicAOFBytes))
+	if err := h.journal.reserve(need); err != nil {
+		return err
+	}
+	h.reserved = need
+	return nil
+}
+
+func (h *TxLock) has(sh *Shard) bool { return slices.Contains(h.shards, sh) }
+
+// run runs a change and keeps its effects for later. ss has its Replacement, if any.
+func (h *TxLock) run(ss *Shards, sh, second *Shard, do Change) {
+	if !h.has(sh) || !h.has(cmp.Or(second, sh)) {
+		panic("node: a TxLock changes a shard that it does not have")
+	}
+	lock(sh, second)
+	defer unlock(sh, second)
+	defer h.keep(&sh.fx)
+	sh.fx.Postpone = !h.serving
+	var out outcome
+	ss.run(sh, second, h.journal, do, &out)
+	if last := len(h.outcomes) - 1; last >= 0 && out.onlyTimers() {
+		h.outcomes[last].nextTimer = min(h.outcomes[last].nextTimer, out.nextTimer)
+	} else {
+		h.outcomes = append(h.outcomes, out)
+	}
+}
+
+// keep takes over the records, messages and unserved queues of a change.
+func (h *TxLock) keep(fx *store.Effects) {
+	h.fx.Journal.Take(&fx.Journal)
+	h.fx.Outbox.Take(&fx.Outbox)
+	h.fx.Unserved = append(h.fx.Unserved, fx.Unserved...)
+	fx.Unserved, fx.Postpone = nil, false
+}
+
+// flush appends the records so far, and posts the messages.
+func (h *TxLock) flush() {
+	h.logged.Add(h.outer.logAndPost(&h.fx, &h.frame, h.journal, h.reserved))
+	h.reserved = Reservation{}
+}

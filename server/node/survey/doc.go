@@ -1,9 +1,0 @@
-// Package survey reads a queue whose jobs are spread over the nodes, without moving them.
-//
-//	survey.go     the steps of a survey; read it first
-//	polls.go      ask the nodes, and answer (SURVEY)
-//	reads.go      merge their jobs
-//	versions.go   whether a queue has changed, for WATCH
-//
-// The open polls have a lock, under which no other is taken.
-package survey

@@ -1,0 +1,177 @@
+// Package forecast is the dry run of a transaction. It follows the commands in their order without changing a job, and finds out
+// whether a queue would refuse an addition, and by how much the memory would grow.
+//
+// This file has the result and the commands for jobs. lists.go follows the elements of lists and sorted sets.
+package forecast
+
+import (
+	"cmp"
+
+	"github.com/disqo/disqo/server/config"
+	"github.com/disqo/disqo/server/node"
+	"github.com/disqo/disqo/store"
+	"github.com/disqo/disqo/store/jobid"
+	"github.com/disqo/disqo/store/wire"
+)
+
+// Step is the part of a command in a dry run. It is zero if the command does not matter to additions.
+type Step struct {
+	Follow  Follow
+	Removes bool // it may end jobs, so it does not run if an addition is refused
+	Opaque  bool // it changes what queues accept in a way that a Forecast cannot follow
+}
+
+// Follow notes what a command would do. args have the full names of queues.
+type Follow func(f *Forecast, args [][]byte)
+
+// Forecast has the effects of the commands so far. Its user sets the exported fields, and holds the transaction lock of all lists.
+type Forecast struct {
+	Node       *node.Node
+	Config     *config.Config
+	ByConsumer bool                    // see store.Spec
+	Elsewhere  func(id *jobid.ID) bool // reports whether another node holds a job that this one lacks
+
+	refusal        error
+	added, removed store.Load // with bytes of memory
+	unsized        int64      // removed jobs that only other nodes hold
+	jobs           []Job
+	queues         map[string]*queue
+	ended          map[jobid.ID]bool
+	uncounted      map[uint16]bool // see StopCounting
+	zeros          []byte          // see blank
+}
+
+// Job is what an ADDJOB adds.
+type Job struct {
+	Spec  *store.Spec
+	Async bool
+}
+
+// Refusal returns the error of the first addition that would be refused, apart from memory, disk and copies.
+func (f *Forecast) Refusal() error { return f.refusal }
+
+// Refuse notes the error of an addition, which may be nil.
+func (f *Forecast) Refuse(err error) { f.refusal = cmp.Or(f.refusal, err) }
+
+// Jobs returns what the ADDJOBs add.
+func (f *Forecast) Jobs() []Job { return f.jobs }
+
+// Growth returns the net growth in bytes. A body counts the same as a job, an element or a member, so moving it is no growth.
+func (f *Forecast) Growth() int64 { return f.added.Bytes - f.removed.Bytes }
+
+// IsRetry reports whether each new job replaces one of about its size. A quarter more leaves room for a counter or an error text.
+func (f *Forecast) IsRetry() bool {
+	if f.added.Jobs == 0 || f.added.Jobs > f.removed.Jobs+f.unsized {
+		return false
+	}
+	freed := f.removed.Bytes + f.unsized*f.added.Bytes/f.added.Jobs
+	return f.added.Bytes <= freed+freed/4
+}
+
+// StopCounting notes that a command makes room in the queues with a hash, and that only running it can tell how much.
+// Later ADDJOBs must check MAXLEN and quotas themselves.
+func (f *Forecast) StopCounting(hash uint16) { put(&f.uncounted, hash, true) }
+
+// Counts reports whether MAXLEN and the quotas have been checked for the ADDJOBs to a queue.
+func (f *Forecast) Counts(name []byte) bool { return !f.uncounted[jobid.Hash16(name)] }
+
+// AddJob follows an ADDJOB. It keeps the spec.
+func (f *Forecast) AddJob(spec *store.Spec, async bool) {
+	spec.ByConsumer = f.ByConsumer
+	if f.isDuplicate(spec) {
+		return
+	}
+	f.jobs = append(f.jobs, Job{spec, async})
+	q, checked := f.queue(spec.Queue), *spec
+	if !f.Counts(spec.Queue) {
+		checked.SkipQuotas()
+	}
+	f.add(q, &checked)
+	if spec.Delay == 0 {
+		q.Length++
+	}
+}
+
+// isDuplicate reports whether an ADDJOB would only return the ID of the job that has its key.
+func (f *Forecast) isDuplicate(spec *store.Spec) (duplicate bool) {
+	if len(spec.Unique) > 0 && f.Counts(spec.Queue) {
+		f.Node.Shards.ByQueue(spec.Queue).Read(func(s *store.Shard) {
+			id, taken := s.KeyOwner(f.Node.Clock.Now(), spec)
+			duplicate = taken && !f.ended[id]
+		})
+	}
+	return duplicate
+}
+
+// EndJob follows the acknowledgement or deletion of a job. token is that of a delivery, or 0.
+func (f *Forecast) EndJob(id jobid.ID, token int64) {
+	if f.ended[id] {
+		return
+	}
+	var name string
+	var e element
+	var known, ends, queued bool
+	f.Node.Shards.ByHash(id.Hash()).Read(func(s *store.Shard) {
+		var j *store.Job
+		if j, known = s.WouldEnd(&id, token); j != nil {
+			name, e, ends, queued = j.Queue, elementOf(j), true, j.State == store.Queued
+		}
+	})
+	switch {
+	case ends:
+		q := f.queue([]byte(name))
+		f.remove(q, e, false)
+		if queued {
+			q.Length--
+		}
+	case !known && f.Elsewhere(&id):
+		f.unsized++
+	default:
+		return
+	}
+	put(&f.ended, id, true)
+}
+
+// add checks and counts a new job.
+func (f *Forecast) add(q *queue, spec *store.Spec) {
+	e := element{size: len(spec.Body), group: groupOf(spec.Attributes)}
+	if f.refusal == nil {
+		q.Group = q.groups[e.group]
+		f.refusal = f.Node.Queues.CheckAddition(spec, &q.Outlook)
+	}
+	q.count(e, 1)
+	f.added = f.added.Plus(e.memory())
+}
+
+// remove counts a job that ends. A popped one stays in the quotas until the client has it.
+func (f *Forecast) remove(q *queue, e element, popped bool) {
+	if !popped {
+		q.count(e, -1)
+	}
+	f.removed = f.removed.Plus(e.memory())
+}
+
+// element is what memory and quotas count of a job.
+type element struct {
+	size  int
+	group string
+}
+
+func elementOf(j *store.Job) element { return element{len(j.Body), groupOf(j.Attributes)} }
+
+func (e element) memory() store.Load { return store.Load{Jobs: 1, Bytes: store.ElementCost(e.size)} }
+
+func groupOf(a *wire.Attributes) string {
+	if a == nil {
+		return ""
+	}
+	return string(a.Group)
+}
+
+// put sets a value in a map that may be nil.
+func put[K comparable, V any](m *map[K]V, key K, value V) {
+	if *m == nil {
+		*m = map[K]V{}
+	}
+	(*m)[key] = value
+}

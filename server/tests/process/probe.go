@@ -1,0 +1,59 @@
+package process
+
+import (
+	"context"
+	"fmt"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/disqo/disqo/server/resp/respconn"
+)
+
+// AskTimeout is the time for connecting to a broker on this machine, and for one reply.
+const AskTimeout = 5 * time.Second
+
+// Ask sends a command over a new connection. It returns the reply, a string or an integer, as text.
+func Ask(ctx context.Context, addr string, command ...string) (string, error) {
+	c, err := respconn.Dial(ctx, addr, AskTimeout)
+	if err != nil {
+		return "", err
+	}
+	defer c.Close()
+	return c.DoText(command...)
+}
+
+// answersQLEN returns an error if the broker does not reply to QLEN, or if it replies -LOADING.
+func answersQLEN(ctx context.Context, addr string) error {
+	_, err := Ask(ctx, addr, "QLEN", "bench")
+	return err
+}
+
+// Accepts returns an error if the address accepts no connection. It is a Program.Serves for any protocol.
+func Accepts(ctx context.Context, addr string) error {
+	c, err := respconn.Dial(ctx, addr, AskTimeout)
+	if err == nil {
+		_ = c.Close()
+	}
+	return err
+}
+
+// CheckInfo reads a reply to CLUSTER INFO. It returns an error unless the node knows exactly this number of nodes,
+// itself included, and reaches all others.
+func CheckInfo(info string, nodes int) error {
+	known, reached := Field(info, "cluster_known_nodes"), Field(info, "cluster_reachable_nodes")
+	if known != strconv.Itoa(nodes) || reached != strconv.Itoa(nodes-1) {
+		return fmt.Errorf("knows %s nodes, itself included, of %d, and reaches %s others", known, nodes, reached)
+	}
+	return nil
+}
+
+// Field returns the value of a field in INFO or CLUSTER INFO, or "" if it is missing.
+func Field(info, name string) string {
+	for line := range strings.Lines(info) {
+		if k, v, ok := strings.Cut(strings.TrimSpace(line), ":"); ok && k == name {
+			return v
+		}
+	}
+	return ""
+}

@@ -1,0 +1,24 @@
+//go:build integration && invariants
+
+package sim
+
+import "testing"
+
+// failedWithInvariants has the seeds that have failed in a build with the tag invariants, which changes their course.
+var failedWithInvariants = []failedGroup{
+	{"ZADD beside a leased job", runAndCompare, []uint64{1798784605503114}},
+	{"Verify while loading", Run, []uint64{1798791000000002}},
+	{"WORKING for a delayed job in a pause", runComparison, []uint64{1798791000000117}},
+	{"held jobs waited for an owner", runComparison, []uint64{
+		1798791000000103, 1798791000000110, 1798791000000116, 1798791000000121, 1798791000000127, 1798791000000129, 1798791000000134,
+		1798791000000136, 1798791000000155, 1798791000000182, 1798791000000191, 1798791000000192, 1798791000000197,
+	}},
+	{"an ADDJOB failed after a move of its job", Run, []uint64{1798791000000184}},
+	{"the leader asked twice for a job of a former list", Run, []uint64{1798791000000507}},
+	{"a holder of a dead job stayed pending", Run, []uint64{1798791000000826}},
+}
+
+func TestFailedSeedsWithInvariants(t *testing.T) {
+	t.Parallel()
+	replayFailed(t, failedWithInvariants)
+}

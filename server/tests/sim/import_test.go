@@ -1,0 +1,143 @@
+package sim
+
+import (
+	"fmt"
+	"math/rand/v2"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+)
+
+const undoneJobs = 12
+
+// undo is a cluster whose queue q is deleted and imported while a node is away.
+type undo struct {
+	*side
+	t          *testing.T
+	away, here *proc
+	ids        []string
+}
+
+func (u *undo) do(p *proc, words ...string) string {
+	c := p.connect()
+	defer c.hangUp()
+	c.sendWords(words...)
+	for deadline := u.now + minute; len(c.replies) == 0; u.advance(u.now + 5) {
+		require.Less(u.t, u.now, deadline, words)
+	}
+	require.False(u.t, isError(c.replies[0]), c.replies[0])
+	return c.replies[0]
+}
+
+// fill adds the jobs at the node that will be away, and returns their export.
+func (u *undo) fill(list bool) (lines string) {
+	for i := range undoneJobs {
+		if list {
+			u.do(u.away, "RPUSH", "q", fmt.Sprint(i))
+		} else {
+			u.ids = append(u.ids, u.do(u.away, "ADDJOB", "q", fmt.Sprint(i), "0", "RETRY", "30"))
+		}
+	}
+	u.advance(u.now + second)
+	for cursor := "0"; ; {
+		page := strings.SplitN(strings.Trim(u.do(u.here, "EXPORT", "JOBS", cursor), "[]"), " ", 3)
+		cursor, lines = page[0], lines+page[2]
+		if cursor == "0" {
+			return lines
+		}
+	}
+}
+
+func (u *undo) deleteAndImport(deletion, lines string) {
+	words := strings.Fields(deletion)
+	if deletion == "ACKJOB" {
+		words = append(words, u.ids...)
+	}
+	u.do(u.here, words...)
+	u.advance(u.now + 2*second)
+	for try := 0; !strings.Contains(u.do(u.here, "IMPORT", "RECORDS", lines), strings.Repeat("p", undoneJobs)); try++ {
+		require.Less(u.t, try, 6)
+		u.advance(u.now + 100)
+	}
+}
+
+// drain finishes the jobs at a node, and expects each of them once.
+func (u *undo) drain(p *proc, list bool) {
+	var want, got []string
+	for i := range undoneJobs {
+		want = append(want, fmt.Sprint(i))
+		if list {
+			require.Equal(u.t, want[i], u.do(p, "LPOP", "q"))
+			continue
+		}
+		job := wordsIn(u.do(p, "GETJOB", "TIMEOUT", "2000", "FROM", "q"))
+		require.Len(u.t, job, 3, got)
+		got = append(got, job[2])
+		u.do(p, "ACKJOB", job[1])
+	}
+	if !list {
+		require.ElementsMatch(u.t, want, got)
+	}
+}
+
+func (u *undo) run(role, fault, deletion, meanwhile string, list bool) {
+	u.profile.logs = 1
+	u.startNodes()
+	u.advance(firstRound)
+	u.away = u.checkOneLeader(u.procs, 0)
+	followers := without(u.procs, u.away)
+	u.here = followers[len(followers)-1]
+	if role == "follower" {
+		u.away = followers[0]
+	}
+	require.True(u.t, u.away.logged)
+	lines := u.fill(list)
+	back := u.now + minute
+	if fault == "killed" {
+		u.faults.kill(u.away, minute)
+	} else {
+		u.faults.freeze(u.away, minute)
+	}
+	u.advance(u.now + 8*second)
+	u.deleteAndImport(deletion, lines)
+	u.advance(u.now + 2*second)
+	switch meanwhile {
+	case "drained":
+		u.drain(u.here, list)
+	case "restarted":
+		for _, p := range without(u.procs, u.away) {
+			u.faults.kill(p, second)
+		}
+	}
+	require.Less(u.t, u.now, back)
+	u.advance(back + 10*second)
+	if meanwhile != "drained" {
+		u.drain(u.away, list)
+	}
+	u.advance(u.now + 10*second)
+	for _, p := range u.procs {
+		require.Empty(u.t, idsIn(u.do(p, "JSCAN", "0", "BUSYLOOP")), "node %d", p.num)
+	}
+}
+
+// The node that returns neither deletes the imported jobs nor repeats them, and in the end no node has anything left.
+func TestImportWhileAHolderIsAway(t *testing.T) {
+	t.Parallel()
+	for _, nodes := range []int{3, 5} {
+		for _, away := range []string{"killed follower", "killed leader", "frozen follower", "frozen leader"} {
+			for _, deleted := range []string{"jobs QPURGE q BCAST", "jobs ACKJOB", "list QPURGE q BCAST", "list DEL q"} {
+				for _, meanwhile := range []string{"idle", "drained", "restarted"} {
+					t.Run(fmt.Sprintf("%d,%s,%s,%s", nodes, away, deleted, meanwhile), func(t *testing.T) {
+						fault, role, _ := strings.Cut(away, " ")
+						kind, deletion, _ := strings.Cut(deleted, " ")
+						u := &undo{side: newSide(Options{Seed: 1}, rand.New(rand.NewPCG(1, 1)), nodes), t: t}
+						defer u.endCoroutines()
+						u.recoverPanics(func() { u.run(role, fault, deletion, meanwhile, kind == "list") })
+						require.Nil(t, u.failure)
+					})
+				}
+			}
+		}
+	}
+}

@@ -1,0 +1,130 @@
+package protocol_test
+
+import (
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/disqo/disqo/store/internal/protocol"
+	"github.com/disqo/disqo/store/internal/storetest"
+	"github.com/disqo/disqo/store/internal/table"
+	"github.com/disqo/disqo/store/jobid"
+	"github.com/disqo/disqo/store/wire"
+)
+
+// jobInState returns three nodes, of which the first owns a job. Unless that is queued, it is due in a minute.
+func jobInState(t *testing.T, state table.JobState) (*storetest.Mesh, jobid.ID) {
+	m := storetest.NewMesh(t, 3)
+	n, spec := m.Nodes[0], m.Spec("q", "b", 3, 3, 60)
+	if state == table.StateDelayed {
+		spec.Delay = 60
+	}
+	id, _ := n.Add(spec)
+	m.Pass(10)
+	if state.In(table.BusyStates) {
+		n.Fetch("q", 1)
+	}
+	if state == table.StateBackingOff {
+		n.Apply(func(s *protocol.Shard) { s.Nack(m.Now, &id, &protocol.Refusal{Delay: 60}, &n.Fx) })
+	}
+	m.Pass(200)
+	return m, id
+}
+
+func TestAdoptedJobHasOneOwnerAndKeepsItsTime(t *testing.T) {
+	t.Parallel()
+	sequels := map[string]func(m *storetest.Mesh, adopter int){
+		"nothing":           func(*storetest.Mesh, int) {},
+		"adopter dies":      func(m *storetest.Mesh, adopter int) { m.Kill(adopter) },
+		"owner returns":     func(m *storetest.Mesh, _ int) { m.Connect(0) },
+		"owner restarts":    func(m *storetest.Mesh, _ int) { m.RestartAll(m.SaveLogs(), 0); m.Connect(0) },
+		"all restart":       func(m *storetest.Mesh, _ int) { m.RestartAll(m.SaveLogs(), 0, 1, 2); m.Connect(0, 1, 2) },
+		"two adopters meet": func(m *storetest.Mesh, adopter int) { m.Kill(adopter); m.Run(500); m.Connect(adopter) },
+	}
+	for _, state := range []table.JobState{table.StateDelayed, table.StateLeased, table.StateBackingOff} {
+		for name, sequel := range sequels {
+			t.Run(state.String()+"/"+name, func(t *testing.T) {
+				m, id := jobInState(t, state)
+				due := m.Now + 59_700
+				m.Kill(0)
+				m.Run(500)
+				sequel(m, m.RequireOneOwner(t, id, state))
+				m.Run(2000)
+				m.RequireOneOwner(t, id, state)
+				m.RequireNotQueued(id, due-m.Now)
+				m.Run(6000)
+				m.RequireOneOwner(t, id, table.StateQueued)
+			})
+		}
+	}
+}
+
+// Each node starts from the backup of a node that had only a copy.
+func TestRestoredCopiesGetAnOwner(t *testing.T) {
+	t.Parallel()
+	for _, state := range []table.JobState{table.StateQueued, table.StateDelayed, table.StateLeased, table.StateBackingOff} {
+		m, id := jobInState(t, state)
+		backup := storetest.LogSnapshot(m.Nodes[1])
+		for _, n := range m.Nodes {
+			storetest.RestartFromLog(n, protocol.Trust{Peers: true}, backup...)
+		}
+		m.Connect(0, 1, 2)
+		m.Run(protocol.RejoinTime + 3000)
+		m.RequireOneOwner(t, id, state)
+	}
+}
+
+// Whichever node wins the tie.
+func TestDelayIsLeftToAnOwnerOfAnOlderVersion(t *testing.T) {
+	t.Parallel()
+	m := storetest.NewMesh(t, 2)
+	for range 10 {
+		n, spec := m.Nodes[0], m.Spec("q", "b", 2, 2, 60)
+		spec.Delay = 60
+		id, _ := n.Add(spec)
+		m.Pass(100)
+		n.Apply(func(s *protocol.Shard) { protocol.OnDelayed(s, m.Now, n.NumberOf(1), &wire.Delayed{ID: id}, &n.Fx) })
+		require.True(t, n.S.Is(&id, table.CopyDelayed))
+	}
+}
+
+// The consumer has given the job back on the other side of a partition.
+func TestAdoptedLeaseEndsWithThatOfTheFormerOwner(t *testing.T) {
+	t.Parallel()
+	m, id := jobInState(t, table.StateLeased)
+	m.Kill(0)
+	m.Run(500)
+	n := m.Nodes[0]
+	n.Apply(func(s *protocol.Shard) { s.Nack(m.Now, &id, nil, &n.Fx) })
+	m.InFlight = nil
+	m.Connect(0)
+	m.Run(500)
+	require.Zero(t, m.RequireOneOwner(t, id, table.StateQueued))
+}
+
+// The links of a frozen owner have stayed open, so it sees no reason to announce its jobs again.
+func TestThawedOwnerObjectsToAnAdoption(t *testing.T) {
+	t.Parallel()
+	for _, state := range []table.JobState{table.StateLeased, table.StateBackingOff} {
+		m, id := jobInState(t, state)
+		n := m.Nodes[1]
+		n.Apply(func(s *protocol.Shard) { protocol.Adopt(s, m.Now, s.Handle(&id), &n.Fx) })
+		require.True(t, n.S.Is(&id, state))
+		m.Run(500)
+		require.Equal(t, 0, m.RequireOneOwner(t, id, state))
+	}
+}
+
+// The owner is gone, but the last holder takes the lease to be at a node that only has a copy, and drops it.
+func TestLeaseIsAdoptedWhenItsSupposedOwnerLeaves(t *testing.T) {
+	t.Parallel()
+	m, id := jobInState(t, table.StateLeased)
+	m.CopiesAt(id, 2).PresumeOwner(m.Nodes[2].NumberOf(1))
+	m.CopiesAt(id, 1).PresumeOwner(m.Nodes[1].NumberOf(2))
+	m.Kill(0)
+	m.Run(500)
+	n := m.Nodes[1]
+	n.Apply(func(s *protocol.Shard) { protocol.DropCopy(s, m.Now, s.Handle(&id), &n.Fx) })
+	m.Run(2000)
+	require.True(t, m.Nodes[2].S.Is(&id, table.StateLeased))
+}

@@ -1,0 +1,198 @@
+package protocol
+
+import (
+	"github.com/disqo/disqo/store/internal/queues"
+	"github.com/disqo/disqo/store/internal/table"
+	"github.com/disqo/disqo/store/jobid"
+	"github.com/disqo/disqo/store/model"
+	"github.com/disqo/disqo/store/nodeset"
+	"github.com/disqo/disqo/store/settings"
+	"github.com/disqo/disqo/store/wire"
+)
+
+// A node with a new link may have missed messages. So it is sent the replicated table, and which jobs this
+// node has. That can be far more than the outbox of a link holds: the caller sets the pace, one CatchUp
+// at a time.
+//
+// A node that had no space for such a message asks for all of it again. So no node keeps messages for later.
+
+// catchUp says how much the nodes with a new link have been sent.
+type catchUp struct {
+	lists     round[int]
+	tails     round[int]
+	entries   round[settings.Cursor]
+	locations round[int64]
+	missed    nodeset.Set // nodes that sent something for which this one had no space; see Missed
+}
+
+// round is one walk through a table. A node that comes meanwhile waits for the next round, so that a link that keeps
+// failing does not keep the others from getting the end.
+type round[Position any] struct {
+	to, next nodeset.Set
+	at       Position
+	done     bool
+}
+
+// begin begins the next round if the present one is over. It reports whether it has receivers.
+func (r *round[Position]) begin() bool {
+	if r.done || r.to.Empty() {
+		*r = round[Position]{to: r.next}
+	}
+	return !r.to.Empty()
+}
+
+// owes reports whether this round or the next one has something for a node.
+func (r *round[Position]) owes(node uint16) bool {
+	underWay := !r.done && r.to.Has(node)
+	return underWay || r.next.Has(node)
+}
+
+func (c *catchUp) add(nodes nodeset.Set) {
+	c.entries.next, c.locations.next = c.entries.next.Or(nodes), c.locations.next.Or(nodes)
+	c.lists.next, c.tails.next = c.lists.next.Or(nodes), c.tails.next.Or(nodes)
+}
+
+// pending reports whether something is still to be sent.
+func (c *catchUp) pending() bool {
+	return c.entries.begin() || c.lists.begin() || c.tails.begin() || c.locations.begin()
+}
+
+// locationStep is how many positions of jobs one CatchUp visits.
+const locationStep = 2048
+
+// CatchUp goes on with sending to the nodes that Relink has named. It writes nothing to the AOF. more says that it must be
+// called again.
+func (s *Shard) CatchUp(now int64, fx *model.Effects) (more bool) {
+	if r := &s.catchUp.entries; r.begin() {
+		r.done = s.resendEntries(now, r.to, &r.at, fx)
+	}
+	if r := &s.catchUp.lists; r.begin() {
+		r.at = s.resendExpiries(now, r.to, r.at, fx)
+		r.done = r.at < 0
+	}
+	if r := &s.catchUp.tails; r.begin() {
+		r.at = s.resendTails(now, r.to, r.at, fx)
+		r.done = r.at < 0
+	}
+	if r := &s.catchUp.locations; r.begin() {
+		r.at = s.Walk(r.at, locationStep, func(h uint32) {
+			s.resendLocation(now, r.to, h, fx)
+			s.seekHolders(r.to, h, fx)
+		})
+		r.done = r.at < 0
+	}
+	return s.catchUp.pending()
+}
+
+// resendTails goes on with telling nodes the directions of lists. Their copies may be from an AOF of version 0.2, which has none, and
+// they need it when they take the lead. It returns the number of the queue to go on with, -1 at the end.
+func (s *Shard) resendTails(now int64, to nodeset.Set, from int, fx *model.Effects) int {
+	return s.walkQueues(from, fx, func(q *queues.Queue) {
+		if q.DirectionMatters() {
+			s.send(to.And(s.View().Connected), &wire.List{Queue: []byte(q.Name()), Tail: uint8(q.Tail()), Phase: q.Phase(), Sent: uint32(now)}, fx)
+		}
+	})
+}
+
+// walkQueues visits the queues of one step of catching up, or fewer if the outbox is full. It returns the number of the queue
+// to go on with, -1 at the end.
+func (s *Shard) walkQueues(from int, fx *model.Effects, visit func(*queues.Queue)) int {
+	for end := from + locationStep; from < s.QueueNumbers(); from++ {
+		if from == end || len(fx.Outbox.Buf) >= model.MaxOutbox {
+			return from
+		}
+		if q := s.QueueAt(from); q != nil {
+			visit(q)
+		}
+	}
+	return -1
+}
+
+// resendLocation tells holders what they may have missed about a job: that this node has it, and its token and revision. They may
+// have taken it over, and no node asks about a job in its own queue.
+func (s *Shard) resendLocation(now int64, to nodeset.Set, h uint32, fx *model.Effects) {
+	j := s.Slot(h)
+	to = to.And(s.Others(h)).Minus(s.View().Gone)
+	if to.Empty() || j.Retry() == 0 {
+		return
+	}
+	s.offerRevision(h, to, fx)
+	if !s.announce(now, to, h, fx) && s.TokenOf(*j.ID()) != 0 {
+		s.sendToken(*j.ID(), to, fx)
+	}
+	if c := s.Copies(h); to.Has(c.Node()) && c.HandedOverTo(c.Node()) && !c.Is(table.FlagUnclaimed) {
+		s.markOwnerless(now, h) // the job, or its refusal, may have been lost with the last link
+	}
+}
+
+// seekHolders tells nodes that this one holds a job, if some of its holders are no members. Their backups may have been
+// restored on those nodes. A node without a copy ignores this.
+func (s *Shard) seekHolders(to nodeset.Set, h uint32, fx *model.Effects) {
+	if j := s.Slot(h); j.Retry() > 0 && j.State() != table.StateAcked && !s.Others(h).In(s.View().Known) {
+		s.send(to.Minus(s.Others(h)).Minus(s.View().Gone), &wire.Holders{ID: *j.ID(), Holders: nodeset.Of(nodeset.Self)}, fx)
+	}
+}
+
+// sendToken tells holders the latest token of a job. Any message about the job carries it.
+func (s *Shard) sendToken(id jobid.ID, to nodeset.Set, fx *model.Effects) {
+	s.send(to, &wire.Holders{ID: id, Holders: nodeset.Of(nodeset.Self)}, fx)
+}
+
+// NoteMissed is called when this node has no space for a message that its sender repeats only over a new link.
+func (s *Shard) NoteMissed(from uint16) { s.catchUp.missed = s.catchUp.missed.With(from) }
+
+// Missed returns the nodes that sent something for which this one had no space. Call AskAgain a little later.
+func (s *Shard) Missed() nodeset.Set { return s.catchUp.missed }
+
+// AskAgain asks the nodes that Missed returns to repeat everything, except those that are asked already.
+func (s *Shard) AskAgain(asked nodeset.Set, fx *model.Effects) {
+	s.send(s.catchUp.missed.Minus(asked), &wire.Resend{}, fx)
+	s.catchUp.missed = nodeset.Set{}
+}
+
+// Owed measures the work that is left until a node has what it has missed: the replicated table, and copies of the jobs that were
+// created before a time (ms). The number falls as the work goes on. It visits up to n jobs from position pos on (0 at first), and
+// returns the position to continue from, -1 at the end.
+func (s *Shard) Owed(node uint16, before, pos int64, n int) (next int64, work int) {
+	c, r := &s.catchUp, &s.repair
+	sending := c.entries.owes(node) || c.lists.owes(node) || c.tails.owes(node) || c.locations.owes(node)
+	if sending && pos == 0 {
+		work++
+	}
+	if s.View().Full.Has(node) {
+		return -1, work
+	}
+	checking := r.on && r.ask && r.level == 0 && r.back.Has(node)
+	next = s.Walk(pos, n, func(h uint32) {
+		switch j := s.Slot(h); {
+		case j.Created()/1e6 > before, j.Retry() == 0, j.Repl() < 2, j.State() == table.StateAcked:
+		case checking && int64(h) > r.pos:
+			work += 2 // the check, and perhaps a copy
+		case !s.Confirmed(h).Has(node) && s.mustCopy(h):
+			work++
+		}
+	})
+	return next, work
+}
+
+// mustCopy reports whether this node makes copies of a job, or is about to.
+func (s *Shard) mustCopy(h uint32) bool {
+	if c := s.Copies(h); c != nil && c.Is(table.FlagSpreading) {
+		return true
+	}
+	living := s.Confirmed(h).And(s.View().Known.With(nodeset.Self)).Minus(s.View().Lost)
+	return s.repair.on && living.Len() < int(s.Slot(h).Repl()) && s.firstOf(h, living) == nodeset.Self
+}
+
+// Relink is called when links to the nodes in changed began or ended. They may have forgotten what this one needs.
+// Call CatchUp next.
+func (s *Shard) Relink(now int64, changed nodeset.Set) {
+	s.catchUp.add(changed)
+	s.expiry.absentAt = now
+	s.watches.hurry()
+	s.locating.pos = 0 // questions may be lost
+	if !s.View().Ending {
+		s.refusers = s.refusers.Minus(changed) // they refused jobs because they stopped, and have restarted
+	}
+	s.RepeatRequestsTo(changed)
+}

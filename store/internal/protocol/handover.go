@@ -1,0 +1,272 @@
+package protocol
+
+import (
+	"errors"
+
+	"github.com/disqo/disqo/store/internal/queues"
+	"github.com/disqo/disqo/store/internal/table"
+	"github.com/disqo/disqo/store/jobid"
+	"github.com/disqo/disqo/store/model"
+	"github.com/disqo/disqo/store/nodeset"
+	"github.com/disqo/disqo/store/wire"
+)
+
+// A handover moves a queued job to another node (YOURJOB): for its consumers, after a KICKJOB of its client, or because this node stops.
+
+// handOver gives a queued job to a node. This node keeps an at-least-once job as a copy. It never queues an at-most-once
+// job again, unless the other node answers that it did not take it.
+func (s *Shard) handOver(now int64, h uint32, to uint16, fx *model.Effects) {
+	s.transfer(now, h, to, s.View().Ending, fx)
+}
+
+// HandOverKicked gives a job to the holder whose client has just kicked it here, so that this client finds it. All nodes choose the same
+// holder for the kick itself, so two clients cannot both revive the job.
+func (s *Shard) HandOverKicked(now int64, id *jobid.ID, to uint16, fx *model.Effects) {
+	h := s.Handle(id)
+	if h == 0 || !s.View().Available().Minus(s.View().Full).Has(to) {
+		return
+	}
+	if j := s.Slot(h); j.State() == table.StateQueued && j.Retry() > 0 && !s.UsedAsList(s.JobQueue(j)) {
+		s.AddCopies(h).NoteGiven(to) // it has the body
+		s.transfer(now, h, to, true, fx)
+	}
+}
+
+// transfer makes another node the owner of a queued job. With unasked, that takes the job even if none of its consumers needs one.
+func (s *Shard) transfer(now int64, h uint32, to uint16, unasked bool, fx *model.Effects) {
+	j, holdsCopy, queuedAt := s.Slot(h), s.ProbableHolders(h).Has(to), s.queuedAt(now, h)
+	s.TakeFromQueue(now, h, j)
+	var c *table.Copies
+	s.Reschedule(h, func() {
+		c = s.AddCopies(h)
+		s.SetHolders(h, s.Holders(h).With(to))
+		c.NoteGiven(to)
+		c.CountHandover()
+		if !c.Is(table.FlagSpreading) {
+			s.Confirm(h, to)
+		}
+		if j.Retry() == 0 {
+			s.BecomeMoved(now, h)
+		} else {
+			j.BecomeCopy(table.CopyQueued, now+j.RetryMillis()+s.Jitter())
+			c.SetOwn(table.LocationQueued)
+			c.NoteLocation(c.Location(), to, j.Due())
+		}
+	})
+	s.JournalStateAndHolders(h, j.Retry() == 0, fx)
+	s.sendHandover(now, h, to, holdsCopy, unasked, queuedAt, fx)
+	if s.View().Ending && j.Retry() > 0 {
+		c.Mark(table.FlagHandingOver)
+		s.forwardLocation(now, h, c, s.Others(h).Without(to), fx) // they would ask this node, which is about to stop
+	}
+}
+
+// sendHandover sends the YOURJOB of the latest handover of a job.
+func (s *Shard) sendHandover(now int64, h uint32, to uint16, holdsCopy, unasked bool, queuedAt int64, fx *model.Effects) {
+	j := s.Slot(h)
+	m := &wire.YourJob{Copy: s.copyOf(now, h), Handover: s.Copies(h).Handovers(), Unasked: unasked, QueuedAt: queuedAt}
+	if q := s.JobQueue(j); s.Follows(to) && s.UsedAsList(q) {
+		m.ForLeader = true
+		q.NotePassed(now)
+	}
+	if holdsCopy && !m.ForLeader && !s.bodiless(h, nodeset.Of(to)).Empty() { // the leader needs the job before the next message
+		m.Job.Body, m.WithoutBody = nil, true
+	}
+	s.post(nodeset.Of(to), m, j.Retry() == 0, fx)
+	s.SendMovedAfter(h, nodeset.Of(to), fx)
+	s.sendExpiryAfter(now, h, nodeset.Of(to), fx)
+	if !m.WithoutBody {
+		s.sendFailure(h, nodeset.Of(to), j.Retry() == 0, fx)
+	}
+}
+
+// takeBack makes an at-most-once job deliverable again that has reached neither a consumer nor another node.
+func (s *Shard) takeBack(h uint32) {
+	s.Reschedule(h, func() { s.BecomeUnspent(h, s.Slot(h)) })
+}
+
+// onRefused takes a job back that another node did not take.
+//
+// Invariant: only the refusal of the latest handover counts, so an at-most-once job is never at two nodes.
+func (s *Shard) onRefused(now int64, from uint16, m *wire.Refused, fx *model.Effects) {
+	h := s.Handle(&m.ID)
+	if h == 0 {
+		return
+	}
+	j, c := s.Slot(h), s.Copies(h)
+	if c == nil || j.State() == table.StateAcked {
+		return
+	}
+	moved, stillThere := s.HandedOver(h), c.QueuedAt(from)
+	if latest := c.Handovers() == m.Handover && j.IsActive() && (moved || stillThere); !latest {
+		if j.Retry() > 0 && !m.HoldsCopy { // handOver has counted it as a copy; a later one may be on its way
+			s.hasNone(now, h, from, true, fx)
+		}
+		return
+	}
+	if s.View().Ending {
+		s.noteRefusal(now, from)
+	}
+	if s.Follows(from) && s.UsedAsList(s.JobQueue(j)) {
+		s.passAt = now + queues.RefusedPause
+	}
+	if moved {
+		s.takeBack(h)
+	}
+	if !m.HoldsCopy {
+		s.hasNone(now, h, from, false, fx)
+	}
+	s.cancelHandover(now, h, m.QueuedAt, fx)
+}
+
+var errNotNeeded = errors.New("store: no consumer needs the job")
+
+// onYourJob queues a job that another node hands over.
+//
+// Invariant: REFUSED is sent only if this node has not queued the job, because the sender queues it again then.
+func (s *Shard) onYourJob(now int64, from uint16, m *wire.YourJob, fx *model.Effects) error {
+	s.EndRequestTo(m.Job.Queue, from)
+	if !s.mergeReport(now, from, &report{id: m.ID, attributes: m.Attributes, counts: &m.Counts, copy: &m.Copy}, fx) {
+		return nil
+	}
+	if err := s.takeJob(now, from, m, fx); err != nil {
+		s.refuseHandover(now, from, m, fx)
+		s.leaveTo(now, from, &m.Copy, fx)
+		return err
+	}
+	s.endMove(now, &m.ID, m.QueuedAt, fx)
+	return nil
+}
+
+// refuseHandover answers a YOURJOB whose job this node does not take.
+func (s *Shard) refuseHandover(now int64, from uint16, m *wire.YourJob, fx *model.Effects) {
+	s.EndRequestTo(m.Job.Queue, from)
+	s.RefuseImport(now, m.Job.Queue)
+	s.send(nodeset.Of(from), &wire.Refused{ID: m.ID, Handover: m.Handover, HoldsCopy: s.Handle(&m.ID) != 0, QueuedAt: m.QueuedAt}, fx)
+}
+
+// introduceAfter is how long a node that has become a holder by a handover waits before it tells the other holders, in
+// milliseconds. A job that is done by then costs no message.
+const introduceAfter = 100
+
+// The entries of protocol.earlyAcks.
+const (
+	ackSeen = iota
+	handoverRefused
+)
+
+// refusesAfterAck reports whether the acknowledgement of a job has overtaken its handover. It does so only once: a sender that
+// gives the job again has not heard of that acknowledgement, and the job must not block its queue.
+func (s *Shard) refusesAfterAck(id *jobid.ID) bool {
+	if !s.earlyAcks.Has(id, ackSeen) || s.earlyAcks.Has(id, handoverRefused) {
+		return false
+	}
+	s.earlyAcks.Add(id, handoverRefused)
+	return true
+}
+
+// takeJob queues the job of a YOURJOB, or returns why it does not.
+func (s *Shard) takeJob(now int64, from uint16, m *wire.YourJob, fx *model.Effects) error {
+	q := s.Lookup([]byte(m.Job.Queue))
+	listed := m.ForLeader || s.IsList(now, []byte(m.Job.Queue)) // the giver may not know of the mark yet
+	switch {
+	case listed && s.View().Role.Leads():
+	case q != nil && s.refusesImports(q):
+		return model.ErrPaused
+	case !m.Unasked && !s.NeedsJobs(now, q):
+		return errNotNeeded // its consumers have left: otherwise the job would wander from node to node
+	}
+	if table.IsDead(generationOf(m.Attributes)) {
+		return nil // no node gives dead jobs away
+	}
+	once := m.Job.Retry == 0
+	h := s.Handle(&m.ID)
+	if h != 0 && s.Slot(h).State() == table.StateWaitRepl && s.IsExternal(h) {
+		return errNotNeeded
+	}
+	if h == 0 {
+		if acked, err := s.ackedBefore(now, from, &m.Copy, fx); acked {
+			return err
+		}
+		if s.refusesAfterAck(&m.ID) {
+			return errNotNeeded
+		}
+		holders := nodeset.Of(nodeset.Self)
+		if !once {
+			holders = m.Holders.With(from).With(nodeset.Self)
+		}
+		var err error
+		if h, err = s.addCopy(now, &m.Copy, holders, from, fx); err != nil {
+			return err
+		}
+		if holders.Len() < int(m.Job.Repl) { // it may be this node that must make the others now
+			s.repair.checkSoon()
+		}
+		if holders.Len() > 2 { // only the giver knows of this copy
+			s.Reschedule(h, func() { s.Copies(h).Schedule(now + introduceAfter) })
+		}
+		s.PutInQueue(now, h, s.Slot(h))
+		s.JournalJob(h, fx)
+		s.announceSoon(now, h)
+		s.CountImport(now, s.Slot(h), from)
+	} else if !s.takeKnownJob(now, h, from, &m.Copy, fx) {
+		if once || s.Slot(h).State() == table.StateAcked { // SETACK is the answer for an acknowledged job
+			return nil
+		}
+	}
+	if once || m.Unasked {
+		s.sendAfterAOF(nodeset.Of(from), &wire.GotJob{ID: m.ID, Handover: m.Handover}, fx)
+	}
+	return nil
+}
+
+// leaveTo is called when this node has refused a job that another one gave. The job goes back there. If this node holds
+// a copy, it may have asked where the job is, and would get no answer, because the other node gave it away.
+func (s *Shard) leaveTo(now int64, from uint16, m *wire.Copy, fx *model.Effects) {
+	if m.Job.Retry > 0 {
+		there := &wire.Location{ID: m.ID, Node: from, Number: m.Number, Left: int64(m.Job.Retry) * 1000, Counts: m.Counts}
+		s.receiveLocation(now, &announcement{Location: there, from: from, kind: table.LocationQueued, holders: m.Holders}, fx)
+	}
+}
+
+// takeKnownJob accepts the handover of a job that this node knows already. It returns false if the job is not queued here.
+func (s *Shard) takeKnownJob(now int64, h uint32, from uint16, m *wire.Copy, fx *model.Effects) bool {
+	j := s.Slot(h)
+	if j.State() == table.StateAcked {
+		s.answerAcked(now, h, m.Holders.With(from), from, fx)
+		return false
+	}
+	if j.Retry() > 0 {
+		s.learnHolders(h, from, m.Holders.With(nodeset.Self), fx)
+		s.Copies(h).Observe(m.Number)
+		j.RaiseCounts(m.Counts)
+	}
+	c := s.Copies(h)
+	switch {
+	case !j.IsActive():
+		return false
+	case j.Retry() == 0:
+		if !s.HandedOver(h) {
+			return false
+		}
+		s.takeBack(h)
+		s.SetHolders(h, nodeset.Of(nodeset.Self))
+	case s.keepsLease(now, h, m.Number):
+		s.reannounceLease(now, h, m.Number, nodeset.Of(from), fx)
+		return false
+	case s.overtaken(now, c, from, m.Number):
+		s.forwardLocation(now, h, c, nodeset.Of(from), fx)
+		return false
+	}
+	s.CountImport(now, j, from)
+	return s.enqueue(now, h, j, byMove, fx)
+}
+
+// cancelHandover queues a job again that was given to a node that has refused it, or has not answered.
+func (s *Shard) cancelHandover(now int64, h uint32, queuedAt int64, fx *model.Effects) {
+	s.Copies(h).Unmark(table.FlagHandingOver)
+	j := s.Slot(h)
+	s.JobQueue(j).CountArrival(j)
+	s.enqueue(now, h, j, byMove, fx)
+	s.endMove(now, j.ID(), queuedAt, fx)
+}

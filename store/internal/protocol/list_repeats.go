@@ -1,0 +1,88 @@
+package protocol
+
+import (
+	"errors"
+	"slices"
+
+	"github.com/disqo/disqo/store/internal/table"
+	"github.com/disqo/disqo/store/jobid"
+	"github.com/disqo/disqo/store/model"
+)
+
+// A follower repeats a push whose leader has failed before its reply. Both attempts make the same ids (jobid.Seed), so a node adds
+// only the elements that neither it nor a follower has had. The first leader becomes a holder of these. If it has added them too, it
+// hears of their end when it returns.
+
+// ErrInDoubt says that a node cannot tell whether another attempt at a push has added its elements.
+var ErrInDoubt = errors.New("store: the push may have been applied before")
+
+// Attempt describes an earlier attempt at a push. The zero value says that there was none.
+type Attempt struct {
+	At     int64  // when it began, in milliseconds
+	Leader uint16 // the node that got it; Self also for one that is no member
+}
+
+// wasPushed reports whether another attempt has added an element. sure is false if this node cannot tell.
+func (s *Shard) wasPushed(id *jobid.ID, earlier Attempt) (pushed, sure bool) {
+	if h := s.Handle(id); h != 0 {
+		return true, s.Slot(h).State() != table.StateAcked || s.wasTaken(h)
+	}
+	if earlier.At == 0 {
+		return false, true
+	}
+	p := &s.pastElements
+	if taken, found := p.find(id.Rank()); found {
+		return true, taken
+	}
+	if s.orphanAcks[*id] != nil {
+		return true, true
+	}
+	return false, earlier.At > p.since && !id.AtMostOnce() // only the first leader would know an at-most-once element
+}
+
+// PushOnce pushes elements whose ids come from a seed, except those that an earlier attempt has added. It refuses as Push does. It
+// may also refuse with ErrInDoubt. It changes specs.
+func (s *Shard) PushOnce(now int64, specs []model.Spec, existing bool, earlier Attempt, fx *model.Effects) (length, waiting int, err error) {
+	name, adder, count := specs[0].Queue, specs[0].Adder, len(specs)
+	var pushed []jobid.ID
+	specs = slices.DeleteFunc(specs, func(spec model.Spec) bool {
+		was, sure := s.wasPushed(&spec.ID, earlier)
+		if !sure {
+			err = ErrInDoubt
+		}
+		if was {
+			pushed = append(pushed, spec.ID)
+		}
+		return was
+	})
+	for i := range specs {
+		specs[i].FirstLeader = earlier.Leader
+	}
+	existing = existing && len(pushed) == 0
+	if err == nil && len(specs) > 0 {
+		length, waiting, err = s.Push(now, specs, existing, fx)
+	}
+	if err != nil || len(pushed) == 0 {
+		return length, waiting, err
+	}
+	return max(length, s.Len(name), count), waiting + s.joinAdders(pushed, adder), nil
+}
+
+// joinAdders lets a second producer wait for those of some elements that still wait for copies, and returns their number.
+func (s *Shard) joinAdders(ids []jobid.ID, second model.Adder) (waiting int) {
+	for i := range ids {
+		if h := s.Handle(&ids[i]); s.adders[h] != nil && second != nil {
+			s.adders[h] = twoAdders{s.adders[h], second}
+			waiting++
+		}
+	}
+	return waiting
+}
+
+type twoAdders [2]model.Adder
+
+// Added implements Adder.
+func (a twoAdders) Added(err error) {
+	a[0].Added(err)
+	a[1].Added(err)
+}

@@ -1,0 +1,479 @@
+package protocol
+
+import (
+	"github.com/disqo/disqo/store/internal/table"
+	"github.com/disqo/disqo/store/jobid"
+	"github.com/disqo/disqo/store/model"
+	"github.com/disqo/disqo/store/nodeset"
+	"github.com/disqo/disqo/store/wire"
+)
+
+// An announcement says which node has a job: QUEUED, or LEASED with the time that is left. A holder passes on what it heard
+// about a third node. This file sends announcements, and decides what a received one changes. PROTOCOL.md has the rules.
+
+// sendQueued tells nodes that a job is in the queue here. byClient says that a command has put it there.
+func (s *Shard) sendQueued(h uint32, to nodeset.Set, byClient bool, fx *model.Effects) {
+	attributes := s.AttributesWithoutReason
+	if byClient {
+		attributes = s.AttributesOf
+	}
+	s.send(to, &wire.Queued{Location: s.locationOf(h, nodeset.Self, s.Slot(h).RetryMillis(), attributes(h)), ByClient: byClient}, fx)
+}
+
+// sendLeased tells nodes that a consumer of this node has a job, or that the job backs off here. byClient says that a
+// command has just caused that.
+func (s *Shard) sendLeased(now int64, h uint32, to nodeset.Set, byClient bool, fx *model.Effects) {
+	m := &wire.Leased{Location: s.locationOf(h, nodeset.Self, s.Slot(h).Due()-now, s.AttributesOf(h)), Holders: s.Holders(h), ByClient: byClient}
+	m.BackingOff, m.Uncounted = m.Attributes != nil && m.Attributes.BackingOff, s.Attributes(h).Uncounted()
+	s.send(to, m, fx)
+}
+
+// locationOf returns the announcement that a node has a job for so many milliseconds.
+func (s *Shard) locationOf(h uint32, node uint16, left int64, a *wire.Attributes) wire.Location {
+	j := s.Slot(h)
+	return wire.Location{ID: *j.ID(), Node: node, Number: s.Copies(h).Number(), Left: left, Counts: j.Counts(), Attributes: a, Tie: s.TieOf(j.ID())}
+}
+
+// announce tells holders that this node has a job, if it does.
+func (s *Shard) announce(now int64, to nodeset.Set, h uint32, fx *model.Effects) (has bool) {
+	switch j, c := s.Slot(h), s.Copies(h); {
+	case c == nil:
+		return false
+	case j.IsBusy(now):
+		s.sendLeased(now, h, to, false, fx)
+	case j.State() == table.StateQueued:
+		s.sendQueued(h, to, false, fx)
+	case j.State() == table.StateDelayed:
+		s.send(to, &wire.Delayed{ID: *j.ID(), Adopted: s.IsAdopted(h), MayYield: true}, fx)
+	default:
+		return false
+	}
+	return true
+}
+
+// reannounceLease tells nodes that a consumer of this node still has a job, with a newer number than that of the announcement
+// that said otherwise.
+func (s *Shard) reannounceLease(now int64, h uint32, number uint32, to nodeset.Set, fx *model.Effects) {
+	c := s.Copies(h)
+	c.Observe(number)
+	c.NextNumber()
+	s.sendLeased(now, h, to, false, fx)
+}
+
+// forwardLocation passes on the announcement of another node. The time since it came is taken off.
+func (s *Shard) forwardLocation(now int64, h uint32, c *table.Copies, to nodeset.Set, fx *model.Effects) {
+	l := s.locationOf(h, c.Node(), c.Until()-now, s.AttributesWithoutReason(h))
+	if c.Location() == table.LocationLeased {
+		backingOff := l.Left > s.Slot(h).RetryMillis() || l.Attributes != nil && l.Attributes.WaitsElsewhere
+		s.send(to, &wire.Leased{Location: l, Holders: s.Holders(h), BackingOff: backingOff, Uncounted: s.Attributes(h).Uncounted()}, fx)
+	} else {
+		s.send(to, &wire.Queued{Location: l}, fx)
+	}
+}
+
+// announcement is a received QUEUED, LEASED or WORKING.
+type announcement struct {
+	*wire.Location
+	from        uint16
+	kind        table.Location
+	holders     nodeset.Set
+	byClient    bool
+	backingOff  bool
+	uncounted   bool
+	newFailures bool // the sender has counted more failed deliveries than this node had
+}
+
+// firstHand reports whether the sender speaks of itself.
+func (a *announcement) firstHand() bool { return a.from == a.Node }
+
+// bringsNews reports whether an announcement follows from something that this node has not counted yet. WORKING and NACK FREE count
+// nothing, so only their number shows that they are new.
+func (a *announcement) bringsNews(j *table.Slot, c *table.Copies) bool {
+	return a.Counts.Nacks > j.Counts().Nacks || a.Counts.Redeliveries > j.Counts().Redeliveries || table.Later(a.Number, c.Number())
+}
+
+// concernsThirdNode reports whether the job was last known to be at a node that the sender may not know. An announcement
+// that a client has caused is passed on to that node. That is needed after a holder has taken over.
+func (a *announcement) concernsThirdNode(now int64, c *table.Copies) bool {
+	return c.Node() != nodeset.Self && c.Node() != a.from && c.Node() != a.Node && (c.Until() > now || c.Is(table.FlagUnclaimed))
+}
+
+// onQueued is called when a job is in the queue of another node.
+//
+// Invariant: an announcement of an earlier generation changes no location. receiveLocation has the rule for the others.
+func (s *Shard) onQueued(now int64, from uint16, m *wire.Queued, fx *model.Effects) {
+	r := &report{id: m.ID, attributes: m.Attributes, counts: &m.Counts, freshReason: m.ByClient, enqueued: m.ByClient}
+	if s.mergeReport(now, from, r, fx) {
+		s.receiveLocation(now, &announcement{
+			Location: &m.Location, from: from, kind: table.LocationQueued, byClient: m.ByClient, newFailures: r.newFailures,
+		}, fx)
+	}
+}
+
+// onLeased is called when a consumer of another node has a job, or the job backs off there.
+//
+// Invariant: a lease at another node ends one here only if a client has caused it since, or this one is about to end.
+func (s *Shard) onLeased(now int64, from uint16, m *wire.Leased, fx *model.Effects) {
+	r := &report{id: m.ID, attributes: m.Attributes}
+	if m.BackingOff {
+		r.counts, r.freshReason = &m.Counts, true
+	}
+	if s.mergeReport(now, from, r, fx) {
+		s.receiveLocation(now, &announcement{
+			Location: &m.Location, from: from, kind: table.LocationLeased, holders: m.Holders, byClient: m.ByClient, backingOff: m.BackingOff,
+			uncounted: m.Uncounted, newFailures: r.newFailures,
+		}, fx)
+	}
+}
+
+// receiveLocation handles an announcement of the job's present generation.
+//
+// Invariant: a job leaves this node's queue only for a newer announcement that is fresh: it comes from the node that has
+// the job, or a client has just caused it. So of two nodes that both have the job queued, exactly one gives way.
+func (s *Shard) receiveLocation(now int64, a *announcement, fx *model.Effects) {
+	h := s.Handle(&a.ID)
+	if h == 0 {
+		return
+	}
+	if a.Node == nodeset.Self {
+		if c := s.Copies(h); c != nil && c.Node() == nodeset.Self {
+			c.Observe(a.Number) // see remindOwner
+		}
+		s.recallOwnLease(now, h, a, fx)
+		return
+	}
+	j := s.Slot(h)
+	if j.State() == table.StateWaitRepl {
+		s.onGotJob(now, a.from, &wire.GotJob{ID: a.ID}, fx) // a node that has the job queued also holds it
+		h = s.Handle(&a.ID)
+		if h == 0 || j.State() == table.StateWaitRepl {
+			return
+		}
+	}
+	if j.State() == table.StateAcked {
+		s.answerAcked(now, h, nodeset.Of(a.from), a.from, fx)
+		return
+	}
+	stranger := !a.firstHand() && !s.Holders(h).Has(a.Node)
+	s.learnHolders(h, a.from, a.holders.With(a.Node), fx)
+	if j.State() == table.StateDead {
+		return
+	}
+	s.remindOwner(h, a, fx)
+	s.returnLease(now, h, a, fx)
+	// More NACKs mean that the consumer of this node's delivery said NACK at the other node. That is not so if the message
+	// is about an earlier delivery, or about one by another node, which has counted the failure.
+	nacked := a.Counts.Nacks > j.Counts().Nacks && a.Counts.Redeliveries >= j.Counts().Redeliveries && !a.newFailures
+	switch c := s.Copies(h); {
+	case !j.IsBusy(now):
+	case !a.bringsNews(j, c):
+		a.byClient = false // the lease here began after that command
+	// The commands may as well concern deliveries on the other side of a partition, so a leader frees no slot on a guess.
+	case a.firstHand() && table.FollowsClient(a.Number, c.Number()) && !s.countsForLimits(j):
+		a.byClient = true // this node was away when the client ended or took over its lease
+	}
+	wasHere, hadLease := s.Copies(h).Node() == nodeset.Self, j.State() == table.StateLeased
+	if a.kind == table.LocationQueued {
+		s.queuedElsewhere(now, h, a, fx)
+	} else {
+		s.leasedElsewhere(now, h, a, fx)
+	}
+	if takenBack := a.kind == table.LocationQueued || a.backingOff; takenBack && hadLease && j.State() != table.StateLeased {
+		s.NoteLapse(h)
+	}
+	if s.Copies(h).Node() != nodeset.Self && j.IsActive() {
+		if wasHere {
+			s.leaseReplaced(now, h, nacked, a.Node, fx)
+		}
+		s.followDelivery(h, a)
+	}
+	if stranger && j.IsActive() && s.Copies(h).WaitsForAnswer() {
+		s.ask(now, h, nodeset.Of(a.Node), fx) // the answer seemed outdated, but that node was not asked
+	}
+}
+
+// remindOwner returns an announcement with the latest number if its sender has lost that in a restart. Otherwise the job's next owners
+// would count on from there, and seem to be overruled by an old command.
+func (s *Shard) remindOwner(h uint32, a *announcement, fx *model.Effects) {
+	if c := s.Copies(h); a.firstHand() && c.Node() == a.Node && table.FollowsClient(c.Number(), a.Number) {
+		s.send(nodeset.Of(a.Node), &wire.Queued{Location: s.locationOf(h, a.Node, a.Left, s.AttributesWithoutReason(h))}, fx)
+	}
+}
+
+// recallOwnLease is called when a job is said to be at this node, which may have lost it and know only the copy that the sender has just
+// returned. Then a delivery has yet to count here too, and a back-off goes on. The other holders expect that, so they would not answer a question.
+func (s *Shard) recallOwnLease(now int64, h uint32, a *announcement, fx *model.Effects) {
+	j, c, own := s.Slot(h), s.Copies(h), s.Attributes(h)
+	if !s.IsStandby(h) || own == nil || c.Location() != table.LocationUnknown || c.Node() != a.from || c.Number() != a.Number {
+		return
+	}
+	own.NoteDelivery(a.uncounted, a.Attributes)
+	if !a.backingOff || j.State() != table.CopyBackingOff {
+		return
+	}
+	s.Reschedule(h, func() { s.BecomeBackingOff(h, min(now+a.Left, model.MaxTime-1), own.RestsGroup()) })
+	s.journalLocation(h, fx)
+	s.announceSoon(now, h) // or the holder that is about to adopt the job would do so
+}
+
+func (s *Shard) leasedElsewhere(now int64, h uint32, a *announcement, fx *model.Effects) {
+	j, c := s.Slot(h), s.Copies(h)
+	j.RaiseCounts(a.Counts)
+	switch own := j.IsBusy(now); {
+	case !a.byClient && own && j.State() == table.StateBackingOff && table.FollowsClient(c.Number(), a.Number): // a client has ended that lease
+	case !a.byClient && own && c.Asked() < table.AskedAll: // the own lease counts until this node asks
+		s.outlastLease(now, h, a, fx)
+		// If the sender has only adopted the lease, this makes it give way. The number stays lower, so it gets no answer of this kind.
+		if a.firstHand() && table.Later(a.Number, c.Number()) {
+			s.sendLeased(now, h, nodeset.Of(a.from), false, fx)
+		}
+	case !a.byClient && a.backingOff && s.JobQueue(j).Limited() && j.State() == table.StateLeased: // an old back-off must not free the slot
+	case j.State() == table.StateQueued:
+		s.resolveConflict(now, h, a, fx)
+	default:
+		if a.byClient && a.concernsThirdNode(now, c) && s.isNewer(h, a) {
+			s.send(nodeset.Of(c.Node()), &wire.Leased{Location: *a.Location, Holders: a.holders, ByClient: true, BackingOff: a.backingOff}, fx)
+		}
+		s.acceptLocation(now, h, a, own && a.firstHand(), fx)
+	}
+}
+
+// outlastLease is called when consumers of this node and of another one both have a job. The lease here lasts as long as the
+// later of the two, because the other node may have stopped when this one asks.
+func (s *Shard) outlastLease(now int64, h uint32, a *announcement, fx *model.Effects) {
+	j := s.Slot(h)
+	until := min(now+min(a.Left, j.RetryMillis()), model.MaxTime-1)
+	if a.firstHand() && !a.backingOff && until > j.Due()+table.AskAllBefore { // a smaller difference may be the message's delay
+		s.Reschedule(h, func() { j.Prolong(until) })
+		s.JournalState(h, false, fx)
+	}
+}
+
+func (s *Shard) queuedElsewhere(now int64, h uint32, a *announcement, fx *model.Effects) {
+	j, c := s.Slot(h), s.Copies(h)
+	// An earlier leader may have missed that an element was given back. It must not take it out of the list again.
+	givenBack := a.firstHand() && table.Later(a.Number, c.Number()) && j.IsBusy(now) && !s.View().Role.Leads() && s.isGathered(h)
+	forced := a.byClient || givenBack
+	j.RaiseCounts(a.Counts)
+	switch {
+	case !forced && j.IsBusy(now):
+		if a.firstHand() {
+			s.reannounceLease(now, h, a.Number, nodeset.Of(a.from), fx)
+		}
+	case j.State() == table.StateQueued:
+		s.resolveConflict(now, h, a, fx)
+	default:
+		ownLease := j.State().In(table.BusyStates)
+		switch {
+		case c.Node() == nodeset.Self:
+			s.Reschedule(h, func() {
+				c.DoubtLocation()
+				if ownLease { // it has ended
+					j.BecomeSetAside(j.Due())
+				}
+			})
+		case forced && a.concernsThirdNode(now, c): // acceptLocation keeps this from going in circles
+			s.send(nodeset.Of(c.Node()), &wire.Queued{Location: *a.Location, ByClient: true}, fx)
+		}
+		s.acceptLocation(now, h, a, forced, fx)
+		if ownLease {
+			s.JournalState(h, false, fx) // or the lease would be back after a restart
+		}
+	}
+}
+
+// resolveConflict is called when another node is said to have a job that is queued here. If the announcement is fresh and
+// newer, the job leaves the queue here. Otherwise the other node is told that this one has it.
+func (s *Shard) resolveConflict(now int64, h uint32, a *announcement, fx *model.Effects) {
+	switch {
+	case !a.firstHand() && !a.byClient: // it was not passed on at once, so the job may have left that node long ago
+	case a.kind == table.LocationQueued && s.View().Role.Leads() && s.allLeaveToLeader(h): // that node will leave it to this one
+	case s.isNewer(h, a):
+		s.TakeFromQueue(now, h, s.Slot(h))
+		s.acceptLocation(now, h, a, true, fx)
+		s.JournalState(h, true, fx)
+	default:
+		s.sendQueued(h, nodeset.Of(a.Node), false, fx)
+	}
+}
+
+// allLeaveToLeader reports whether each holder knows that a job belongs at the leader. A mark does not prove that, because a node that
+// was away has missed it.
+func (s *Shard) allLeaveToLeader(h uint32) bool {
+	j := s.Slot(h)
+	return j.LeaderServes() || s.JobQueue(j).Limited()
+}
+
+// isNewer reports whether an announcement replaces what this node knows about the location of a job.
+func (s *Shard) isNewer(h uint32, a *announcement) bool {
+	c := s.Copies(h)
+	asking := c.Node() != nodeset.Self && c.WaitsForAnswer()
+	unsure := c.Location() == table.LocationUnknown || asking
+	switch {
+	case s.Slot(h).State() == table.StateLocating && a.kind == table.LocationQueued && !asking:
+		return table.Later(a.Number, c.Number()) // otherwise that node may give way to what this one said before its freeze
+	case a.firstHand() && unsure:
+		return true
+	case a.Number != c.Number():
+		return table.Later(a.Number, c.Number())
+	case c.Location() == table.LocationUnknown:
+		return true
+	case a.Node == c.Node():
+		return a.firstHand() // the node itself may say that there is more time
+	default:
+		return s.winsTie(a.Node, c.Node(), &a.ID)
+	}
+}
+
+// winsTie reports whether node a keeps a job and node b gives it up, if nothing else decides.
+func (s *Shard) winsTie(a, b uint16, id *jobid.ID) bool {
+	return model.GreaterFor(s.Limits().Nodes.ID(a), s.Limits().Nodes.ID(b), id)
+}
+
+// acceptLocation notes where an active job is, and waits until the announcement has expired. It ignores a stale
+// announcement, unless force is set. Acting on stale announcements would let two nodes ask each other again and again.
+func (s *Shard) acceptLocation(now int64, h uint32, a *announcement, force bool, fx *model.Effects) {
+	j, c := s.Slot(h), s.Copies(h)
+	left := min(a.Left, j.RetryMillis())
+	if a.backingOff {
+		left = a.Left
+	}
+	until := min(now+left, model.MaxTime-4*table.AskOneBefore)
+	stale := !force && !s.isNewer(h, a)
+	senderHasJob := a.firstHand() && (a.kind == table.LocationLeased || a.Node == c.Node())
+	if stale && senderHasJob && j.Retry() > 0 && c.Node() != nodeset.Self && !s.isOverruled(c, a) {
+		// That node may have lost its numbers in a restart. If it stops now, it cannot answer a question.
+		s.Reschedule(h, func() {
+			j.Prolong(until + 2*table.AskOneBefore + s.Jitter())
+			c.ResumeClock()
+			if a.kind == table.LocationLeased {
+				c.Unmark(table.FlagUnclaimed)
+				s.followOwner(h, a, j.Due())
+			}
+		})
+		if a.kind == table.LocationLeased {
+			s.journalLocation(h, fx)
+		}
+		s.markIfOwnerGone(now, h)
+	}
+	if j.Retry() == 0 || until <= now || stale {
+		return
+	}
+	c.Observe(a.Number)
+	c.Unmark(table.FlagUnlocated)
+	// After a restart, this node must know whether a consumer has the job and whose it is, and that it is not delayed any more.
+	mustLog := a.kind == table.LocationLeased || j.MayBeLeased() || j.State() == table.StateDelayed
+	atRest := c.Asked() == table.AskedNobody || c.Asked() == table.Resting
+	confirms := atRest && c.Is(table.FlagUnclaimed) && a.Node == c.Node() // a third node repeats what the owner has said
+	mayRest := a.firstHand() || confirms
+	notBefore := int64(0)
+	if c.Asked() == table.Deferred && !a.firstHand() {
+		notBefore = j.Due() // the winner of the tie may be about to queue the job, whatever it knew before
+	}
+	s.Reschedule(h, func() {
+		c.NoteLocation(a.kind, a.Node, until)
+		c.ForgetStandby()
+		if a.kind == table.LocationQueued && mayRest {
+			c.Mark(table.FlagUnclaimed)
+		}
+		retryAt := max(notBefore, until+s.Jitter())
+		if a.kind == table.LocationLeased {
+			retryAt += 2 * table.AskOneBefore // that node queues the job when the lease ends
+		}
+		s.followOwner(h, a, retryAt)
+	})
+	if mustLog {
+		s.journalLocation(h, fx)
+	}
+	if notBefore == 0 {
+		s.markIfOwnerGone(now, h)
+	}
+}
+
+// isOverruled reports whether a client has moved a job to another node since what an announcement says, and that node answers. The
+// sender will give way to it, and tell nobody.
+func (s *Shard) isOverruled(c *table.Copies, a *announcement) bool {
+	return c.Location() != table.LocationUnknown && c.Node() != a.Node && table.FollowsClient(c.Number(), a.Number) && s.answers(c.Node())
+}
+
+// followOwner gives a copy the state that an announcement names. Call it within reschedule.
+func (s *Shard) followOwner(h uint32, a *announcement, retryAt int64) {
+	st := table.CopyLeased
+	switch own := s.Attributes(h); {
+	case a.kind == table.LocationQueued:
+		st = table.CopyQueued
+	case a.backingOff && own != nil:
+		st = table.CopyBackingOff
+		own.SetRestsGroup(a.Attributes != nil && a.Attributes.RestsGroup)
+	}
+	s.Slot(h).BecomeCopy(st, retryAt)
+}
+
+// journalLocation records which node has a job. That includes whether it backs off: then it takes no slot, and its try has counted.
+func (s *Shard) journalLocation(h uint32, fx *model.Effects) {
+	if s.Attributes(h) != nil {
+		s.JournalStateAndAttributes(h, false, fx)
+	} else {
+		s.JournalState(h, false, fx)
+	}
+}
+
+// enqueueMessage returns the message that lets another holder queue a job, after so many milliseconds.
+func (s *Shard) enqueueMessage(h uint32, delay int64) *wire.Enqueue {
+	return &wire.Enqueue{ID: *s.Slot(h).ID(), Number: s.Copies(h).Number(), DelayLeft: delay, Attributes: s.AttributesWithoutReason(h)}
+}
+
+// onEnqueue queues a job that another node leaves to this one, after its delay.
+//
+// Invariant: it never queues an at-most-once job that this node has delivered, or a job that a consumer here has.
+// Nor does it queue a job that a third node has announced with a higher number than the sender knew.
+func (s *Shard) onEnqueue(now int64, from uint16, m *wire.Enqueue, fx *model.Effects) {
+	h := s.Handle(&m.ID)
+	if h == 0 || !s.mergeReport(now, from, &report{id: m.ID, attributes: m.Attributes}, fx) {
+		return
+	}
+	j, c := s.Slot(h), s.Copies(h)
+	switch {
+	case !j.IsActive(), c != nil && s.keepsLease(now, h, m.Number):
+		return
+	case j.Retry() > 0 && c != nil && s.overtaken(now, c, from, m.Number):
+		return
+	case s.HandedOver(h):
+		s.takeBack(h)
+	case j.IsSpent():
+		return
+	}
+	if c != nil {
+		c.Observe(m.Number)
+	}
+	if table.IsDead(s.Generation(h)) {
+		s.MarkDead(now, h)
+		s.JournalStateAndAttributes(h, true, fx)
+		return
+	}
+	if paused := j.Retry() > 0 && s.JobQueue(j).Pause()&model.PauseIn != 0; m.DelayLeft <= 0 && !paused {
+		s.enqueue(now, h, j, byMove, fx)
+		s.endMove(now, &m.ID, 0, fx)
+		return
+	}
+	if a := m.Attributes; a != nil && a.BackingOff && s.Attributes(h) != nil && m.DelayLeft > 0 {
+		s.backOff(now, h, m.DelayLeft, a.RestsGroup, fx)
+		return
+	}
+	s.Reschedule(h, func() { s.TakeOverDelay(h, min(now+m.DelayLeft, model.MaxTime-1)) })
+	s.JournalState(h, true, fx)
+	s.announceSoon(now, h)
+}
+
+// chooseByID returns the node that wins the tie for a job against some others, so that all holders choose the same one. among must
+// not be empty.
+func (s *Shard) chooseByID(id *jobid.ID, among nodeset.Set) uint16 {
+	chosen := among.At(0)
+	among.Each(func(n uint16) bool {
+		if s.winsTie(n, chosen, id) {
+			chosen = n
+		}
+		return true
+	})
+	return chosen
+}

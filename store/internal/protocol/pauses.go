@@ -1,0 +1,166 @@
+package protocol
+
+import (
+	"github.com/disqo/disqo/store/internal/queues"
+	"github.com/disqo/disqo/store/internal/table"
+	"github.com/disqo/disqo/store/model"
+	"github.com/disqo/disqo/store/settings"
+	"github.com/disqo/disqo/store/wire"
+)
+
+// PAUSE stops the input or the output of a queue at one node. With bcast, it also writes the queue's entry in the
+// replicated table, so it reaches nodes that join or return later.
+
+// maxQueueEntries is how many queues of a shard may have an entry before the commands of clients are refused.
+const maxQueueEntries = 1 << 16
+
+// MaySet reports whether a client may say PAUSE bcast or QPURGE bcast for a queue: the error is ErrTooManySettings or
+// ErrNoMemory. What other nodes and the AOF say has no such limit, because its client has had its answer.
+func (s *Shard) MaySet(name []byte) error {
+	switch {
+	case s.Settings().Find(settings.KindQueue, string(name)) != nil:
+	case s.Settings().Len(settings.KindQueue) >= maxQueueEntries:
+		return model.ErrTooManySettings
+	case !s.MayGrowSettings() && !s.KnowsQueue(name):
+		return model.ErrNoMemory
+	}
+	return nil
+}
+
+// pauseAll writes a pause for all nodes. It wins against each one that this node knows, whatever the clocks say.
+func (s *Shard) pauseAll(now int64, name []byte, p model.Pause, fx *model.Effects) {
+	e := s.Settings().QueueOf(string(name)).Pauses()
+	e.Pause, e.PausedAt = uint8(p), e.NextPauseAt(now)
+	s.writeEntry(e, fx)
+}
+
+// onPause applies the pauses of another node, each if it is the latest.
+//
+// Invariant: the table has a pause only after its queue had it. So a pause that is refused is still new when it comes again.
+func (s *Shard) onPause(now int64, from uint16, m *wire.Pause, fx *model.Effects) error {
+	merged, changed := s.Settings().Merge(settings.FromPause(m))
+	if !changed {
+		return nil
+	}
+	e, last, p := merged.(*settings.Queue), s.Settings().QueueOf(string(m.Queue)), s.OperatorPause(m.Queue)
+	if e.PausedAt != last.PausedAt || e.Pause != last.Pause {
+		p = model.Pause(e.Pause)
+	}
+	q, err := s.queueToPause(m.Queue, p != 0 || e.PausedFor != 0)
+	if err != nil {
+		return err
+	}
+	s.StoreEntry(e, fx)
+	s.relayEntry(now, from, e.Pauses(), fx)
+	s.pauseQueue(now, q, p, fx)
+	return nil
+}
+
+// refusesImports reports whether the pause of a queue keeps the jobs of other nodes out. A pause of the input at all nodes does not:
+// a job that moves adds nothing to the cluster's queue, and consumers at any node must be able to drain it.
+func (s *Shard) refusesImports(q *queues.Queue) bool {
+	if q.Pause() != model.PauseIn {
+		return q.Pause() != 0
+	}
+	return model.Pause(s.Settings().QueueOf(q.Name()).Pause) != model.PauseIn
+}
+
+// queueToPause returns the queue that gets a pause, and makes it if needed. It is nil if there is nothing to change.
+func (s *Shard) queueToPause(name []byte, pauses bool) (*queues.Queue, error) {
+	if !pauses && s.PauseState(name) == 0 {
+		return nil, nil
+	}
+	return s.Intern(name)
+}
+
+// pauseQueue gives a queue that queueToPause has returned a PAUSE, and the pause-tube that the table has.
+func (s *Shard) pauseQueue(now int64, q *queues.Queue, p model.Pause, fx *model.Effects) {
+	if q == nil {
+		return
+	}
+	s.ApplyPause(now, q, p, fx)
+	if p&model.PauseIn == 0 {
+		s.endPauseWaits(now, q)
+	}
+	s.serveWaiters(now, q, fx)
+}
+
+// SetPause sets the pause of a queue. If that makes jobs deliverable, waiting consumers get them. With bcast, it is
+// valid for all nodes. It refuses with ErrTooManyQueues, ErrTooManySettings or ErrNoMemory, and changes nothing then.
+func (s *Shard) SetPause(now int64, name []byte, p model.Pause, bcast bool, fx *model.Effects) error {
+	if p != 0 && !s.MayName(name) {
+		return model.ErrNoMemory
+	}
+	if bcast {
+		if err := s.MaySet(name); err != nil {
+			return err
+		}
+	}
+	q, err := s.queueToPause(name, p != 0)
+	if err != nil {
+		return err
+	}
+	if bcast {
+		s.pauseAll(now, name, p, fx)
+	}
+	s.pauseQueue(now, q, p, fx)
+	return nil
+}
+
+// fallDueInPause handles a job whose wait ends while the input of its queue is paused. If a lease has ended, the try counts now,
+// because any holder may be the one that queues the job after the pause.
+func (s *Shard) fallDueInPause(now int64, h uint32, j *table.Slot, fx *model.Effects) {
+	a := s.attributesWhenDue(h, j)
+	if !a.Uncounted() {
+		s.waitForPause(h, j, fx)
+		return
+	}
+	failed := *a
+	failed.CountFailure()
+	if failed.Exhausted() || s.BackoffTime(&failed, failed.Tries()) > 0 {
+		s.timeIsUp(now, h, j, fx) // it dies or backs off, so it enters no queue
+		return
+	}
+	s.NoteOutcome(now, h, false)
+	s.AddToHistory(now, h, fx, table.CountTimeout)
+	a.CountFailure()
+	s.backOff(now, h, 1, false, fx) // this tells the other holders that the try has counted
+}
+
+// waitForPause stops the timer of a job that is due while its queue is paused in. The job stays due, so after a restart it
+// comes here again.
+func (s *Shard) waitForPause(h uint32, j *table.Slot, fx *model.Effects) {
+	recorded, backedOff := s.RecordFlags(h), j.BacksOff()
+	s.Reschedule(h, func() {
+		s.SuspendClock(h, j)
+		s.BecomeIdle(h)
+	})
+	if backedOff {
+		s.JournalStateAndAttributes(h, false, fx)
+	} else if s.RecordFlags(h) != recorded {
+		s.JournalState(h, false, fx)
+	}
+}
+
+// endPauseWaits starts the timers of the jobs that fell due during a pause. Other holders are asked first, as always.
+func (s *Shard) endPauseWaits(now int64, q *queues.Queue) {
+	s.hurryLocating()
+	for _, h := range s.SuspendedIn(q.Num()) {
+		j := s.Slot(h)
+		s.Reschedule(h, func() {
+			if j.IsActive() && s.WaitsForPause(h, j) && !s.Others(h).Empty() {
+				j.Retime(now + table.AskOneBefore + table.MaxJitter + s.Jitter())
+			}
+			s.EndSuspension(h, j)
+		})
+	}
+}
+
+// sharePause makes the pause that a queue has only here one for all nodes, if the leader serves the queue now. Otherwise its jobs
+// would go to the leader, and be delivered there.
+func (s *Shard) sharePause(now int64, q *queues.Queue, fx *model.Effects) {
+	informed := s.View().Role == model.Follower || s.View().Role == model.Leader // of the latest pause for all nodes
+	if q.OperatorPause() != 0 && informed && s.UsedAsList(q) && model.Pause(s.Settings().QueueOf(q.Name()).Pause) != q.OperatorPause() {
+		s.pauseAll(now, []byte(q.Name()), q.OperatorPause(), fx)
+	}
+}

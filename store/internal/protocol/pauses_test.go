@@ -1,0 +1,51 @@
+package protocol_test
+
+import (
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/disqo/disqo/store/internal/protocol"
+	"github.com/disqo/disqo/store/internal/storetest"
+	"github.com/disqo/disqo/store/model"
+)
+
+// A delay and a lease end during PAUSE in.
+func TestDueJobsAreQueuedWhenThePauseEnds(t *testing.T) {
+	t.Parallel()
+	l := storetest.NewLoggedShard(t, 1)
+	leased, delayed, later := l.Spec("q", "leased"), l.Spec("q", "delayed"), l.Spec("q", "later")
+	leased.Retry, delayed.Retry, delayed.Delay, later.Delay = 60, 60, 2, 100
+	for _, sp := range []*model.Spec{leased, delayed, later} {
+		sp.TTL = 1000
+		l.Add(sp)
+	}
+	require.Equal(t, []string{"leased"}, l.Fetch("q", 3))
+	require.NoError(t, l.S.SetPause(l.Now, storetest.ListName, model.PauseIn, false, &l.Fx))
+	l.Pass(70)
+	l.SaveRecords()
+	l.Rewrite()
+	restarted, _ := l.Restart(protocol.Trust{Complete: true})
+	for _, r := range []*storetest.Shard{l.Shard, restarted} {
+		r.Pass(1)
+		require.Zero(t, r.S.Len(storetest.ListName))
+		require.NoError(t, r.S.SetPause(r.Now, storetest.ListName, 0, false, &r.Fx))
+		r.Pass(0.001)
+		require.Equal(t, []string{"leased", "delayed"}, r.Fetch("q", 3))
+	}
+}
+
+func TestOneHolderQueuesAJobWhenThePauseEnds(t *testing.T) {
+	t.Parallel()
+	m := storetest.NewMesh(t, 3)
+	n, sp := m.Nodes[0], m.Spec("q", "body", 3, 3, 60)
+	sp.Delay, sp.TTL = 2, 1000
+	id, _ := n.Add(sp)
+	m.Pass(10)
+	for _, p := range []model.Pause{model.PauseIn, 0} {
+		require.NotContains(t, m.States(id), "queued")
+		n.Apply(func(s *protocol.Shard) { require.NoError(t, s.SetPause(m.Now, storetest.ListName, p, true, &n.Fx)) })
+		m.Run(3000)
+	}
+	require.ElementsMatch(t, []string{"queued", "active", "active"}, m.States(id))
+}

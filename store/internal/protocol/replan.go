@@ -1,0 +1,131 @@
+package protocol
+
+import (
+	"github.com/disqo/disqo/store/internal/table"
+	"github.com/disqo/disqo/store/jobid"
+	"github.com/disqo/disqo/store/model"
+	"github.com/disqo/disqo/store/nodeset"
+	"github.com/disqo/disqo/store/planted"
+)
+
+// The cluster may change while a producer waits for copies. So its wait is planned again with each attempt to get them, about once a
+// second, and ends as that of a new job would. The default SYNC falls to the number of nodes that respond. A SYNC that the reachable
+// nodes cannot meet ends the wait with an error.
+
+// quorum returns the fewest copies with which the majority rule confirms a job. Without that rule it is 1.
+func (s *Shard) quorum() int {
+	if s.Limits().Voters == nil {
+		return 1
+	}
+	return s.Limits().Voters()/2 + 1
+}
+
+// lowerSync adapts a default SYNC to the nodes that respond, and reports whether it has changed. The caller must then check the copies.
+// A congested link is no reason to promise less, and neither are the links that a stopping node closes.
+func (s *Shard) lowerSync(h uint32) bool {
+	c, v := s.Copies(h), s.View()
+	if !c.Is(table.FlagDefaultSync) || !s.awaited(h) || v.Ending || v.Minority {
+		return false
+	}
+	sync := max(1+v.Responsive().And(v.Reachable).Len(), s.quorum())
+	if sync >= int(c.Sync()) {
+		return false
+	}
+	c.RequireCopies(uint16(sync))
+	if s.Observer() != nil {
+		s.Observer().LowersSync(*s.Slot(h).ID(), c.Sync())
+	}
+	return true
+}
+
+// endHopelessWait answers the producer of a job that cannot get SYNC copies, and reports whether the copying is over. An element of a
+// list stays, because commands may have seen it. Without a majority, the session answers.
+func (s *Shard) endHopelessWait(now int64, h uint32, fx *model.Effects) (over bool) {
+	c, v := s.Copies(h), s.View()
+	if s.adders[h] == nil || c.Is(table.FlagUnattended) || v.Minority || planted.Is(planted.EndlessWait) {
+		return false
+	}
+	confirmed, willAnswer := s.Confirmed(h), s.Sent(h).And(v.Responsive())
+	candidates := v.Reachable.Minus(s.tooFull(c)).Or(willAnswer).Minus(confirmed)
+	switch {
+	case confirmed.Len()+candidates.Len() >= int(c.Sync()):
+	case s.Slot(h).State() == table.StateWaitRepl:
+		adder := s.adders[h]
+		s.notifyAdder(h, model.ErrTooFewNodes, fx)
+		return s.withdrawUnlessKept(now, h, adder, fx) || !c.Is(table.FlagSpreading)
+	case !candidates.Minus(s.refusing(now)).Empty(): // the element first gets the copies that it can
+	case confirmed.Len() < s.quorum():
+		s.notifyAdder(h, model.ErrTooFewNodes, fx)
+	default:
+		s.notifyAdder(h, model.ErrRefused, fx)
+	}
+	return false
+}
+
+// withdrawUnlessKept is called for a job in WaitRepl whose producer gets an error. A job that replaces another one stays, or both would be
+// lost. It enters its queue with the copies that it has. If this node is not to hold it, it goes on waiting for nodes that do.
+func (s *Shard) withdrawUnlessKept(now int64, h uint32, adder model.Adder, fx *model.Effects) (withdrawn bool) {
+	c := s.Copies(h)
+	if !keeps(adder) && !c.Is(table.FlagUnattended) {
+		s.discard(now, h, fx)
+		return true
+	}
+	c.Mark(table.FlagUnattended)
+	c.RequireCopies(1)
+	if !c.Is(table.FlagExternal) {
+		s.checkCopies(now, h, fx)
+	}
+	return false
+}
+
+func keeps(adder model.Adder) bool {
+	keeper, ok := adder.(model.Keeper)
+	return ok && keeper.Keeps()
+}
+
+// KeepWaiting keeps a new job from being withdrawn for lack of nodes. It replaces another one, and its producer would not see the error.
+func (s *Shard) KeepWaiting(id *jobid.ID) {
+	if c := s.claims.byID[*id]; c != nil {
+		c.spec.Unattended = true
+	} else if s.Is(id, table.StateWaitRepl) {
+		s.Copies(s.Handle(id)).Mark(table.FlagUnattended)
+	}
+}
+
+// Resume is called when nodes have come that may take copies. It goes on with copies that no node could take before.
+// restarted has nodes whose process is new. They may have lost what they knew, so they are told again which jobs have
+// died or come back. Acknowledgements are repeated soon, and the locating of jobs goes on.
+func (s *Shard) Resume(now, pos int64, n int, restarted nodeset.Set) int64 {
+	if !s.HasAttributes() {
+		restarted = nodeset.Set{}
+	}
+	if pos == 0 {
+		s.hurryOrphanAcks(now)
+		s.hurryLocating()
+		if !s.copiesMissing && restarted.Empty() && s.JobsIn(model.ClassAcked) == 0 {
+			return -1
+		}
+		s.copiesMissing = false
+	}
+	return s.Walk(pos, n, func(h uint32) {
+		if !restarted.Empty() {
+			s.informAgain(now, h, restarted)
+		}
+		c, span := s.Copies(h), uint64(resumeSpan)
+		switch {
+		case c == nil:
+			return
+		case s.Slot(h).State() == table.StateAcked:
+			if c.Tries() == 0 || c.ActAt() < now+ackSoon || s.Pending(h).And(s.View().Available()).Empty() {
+				return // another node tells the holders, or this one will soon, or none can be reached
+			}
+			span = ackSoon
+		case !c.Is(table.FlagSpreading) || c.ActAt() != 0:
+			return
+		}
+		s.Reschedule(h, func() {
+			c.Schedule(now + int64(s.Random()%span))
+			c.LimitTries(1)
+		})
+	})
+}

@@ -1,0 +1,147 @@
+package protocol
+
+import (
+	"github.com/disqo/disqo/store/internal/table"
+	"github.com/disqo/disqo/store/jobid"
+	"github.com/disqo/disqo/store/model"
+	"github.com/disqo/disqo/store/nodeset"
+	"github.com/disqo/disqo/store/wire"
+)
+
+// A link loses nothing while it lasts, and the receiver answers each copy. So a copy that was sent (Table.sent) is not sent
+// again, however long the answer takes: on a slow link, that would only make it slower. It counts as unsent again if
+//
+//   - the link in either direction is replaced (ResendCopies),
+//   - the receiver refuses it, or
+//   - this node has no space to record the answer.
+//
+// A node that probably holds the job gets copies and handovers without the body, and asks for it if it does not (NeedBody).
+//
+// Only the first copies of a new job leave at once. All others wait for room in the link.
+
+// bulkBytes is how many bytes of bodies a change sends if its caller looks for room in the link only between changes.
+const bulkBytes = 128 << 10
+
+// idleLinks stands in if Limits has no Links.
+type idleLinks struct{ table *table.Table }
+
+func (idleLinks) Room(uint16) int                 { return model.MaxOutbox }
+func (l idleLinks) Lag(node uint16) (int64, bool) { return 0, l.table.View().Available().Has(node) }
+
+func (s *Shard) links() model.Links {
+	if s.Limits().Links == nil {
+		return idleLinks{&s.Table}
+	}
+	return s.Limits().Links
+}
+
+// withRoom returns those of some nodes whose link has room for a copy, after the messages of this change.
+func (s *Shard) withRoom(nodes nodeset.Set, fx *model.Effects) nodeset.Set {
+	for n := range nodes.Each {
+		if s.links().Room(n) <= len(fx.Outbox.Buf) {
+			nodes = nodes.Without(n)
+		}
+	}
+	return nodes
+}
+
+// withoutLink returns those of some nodes to which there is no link, not even a slow one.
+func (s *Shard) withoutLink(nodes nodeset.Set) (down nodeset.Set) {
+	for n := range nodes.Minus(s.View().Available()).Each {
+		up := s.View().Reachable.Has(n)
+		if up {
+			_, up = s.links().Lag(n)
+		}
+		if !up {
+			down = down.With(n)
+		}
+	}
+	return down
+}
+
+// slowestCopy is the speed below which a link is not taken for working, in bytes per millisecond.
+const slowestCopy = 1000
+
+// standIns returns the nodes that may be asked for a copy of a job because others have not answered for so many milliseconds. A
+// node qualifies only if it would have answered twice by now. Otherwise the network is slow, and another copy would add to that.
+func (s *Shard) standIns(h uint32, waited int64) (prompt nodeset.Set) {
+	waited -= int64(s.Slot(h).BodyLen()) * int64(s.Sent(h).Len()) / slowestCopy
+	for n := range s.View().Available().Minus(s.Holders(h)).Each {
+		if lag, _ := s.links().Lag(n); 2*lag < waited {
+			prompt = prompt.With(n)
+		}
+	}
+	return prompt
+}
+
+// worthWaiting reports whether a copy of a job is on its way, and no other node would take one sooner.
+func (s *Shard) worthWaiting(h uint32) bool {
+	sent, others := s.Sent(h), s.View().Available().Minus(s.refusers)
+	return !sent.Empty() && (others.Empty() || !sent.And(s.View().Available().Or(s.View().Congested)).Empty())
+}
+
+// bodiless returns those of some likely holders of a job that can get it without the body.
+func (s *Shard) bodiless(h uint32, likely nodeset.Set) (out nodeset.Set) {
+	if s.Slot(h).Retry() == 0 { // only the order of messages keeps such a job at one node
+		return out
+	}
+	return likely.Without(nodeset.Self)
+}
+
+// lacksBody reports whether a message comes without a body that this node needs.
+func (s *Shard) lacksBody(m *wire.Copy) bool { return m.WithoutBody && !s.HasBody(m) }
+
+// onNeedBody repeats a copy or a handover with the body.
+//
+// Invariant: the sender no longer counts as a copy, unless the body is on its way to it.
+func (s *Shard) onNeedBody(now int64, from uint16, m *wire.NeedBody, fx *model.Effects) {
+	h := s.Handle(&m.ID)
+	if h == 0 || s.Slot(h).State() == table.StateAcked || !s.Holders(h).Has(from) {
+		return
+	}
+	c, to := s.Copies(h), nodeset.Of(from)
+	switch {
+	case !m.OfYourJob:
+		s.markUnsent(&m.ID, from)
+		if !c.Is(table.FlagSpreading) || !s.withRoom(to, fx).Empty() { // otherwise retryCopies goes on
+			s.sendCopy(now, h, to, fx)
+		}
+	case c.Handovers() == m.Handover && s.Slot(h).IsActive() && c.QueuedAt(from):
+		s.sendHandover(now, h, from, false, s.View().Ending, 0, fx)
+	default:
+		s.hasNone(now, h, from, true, fx)
+	}
+}
+
+// markUnsent notes that no answer to a copy will come from a node.
+func (s *Shard) markUnsent(id *jobid.ID, node uint16) {
+	if h := s.Handle(id); h != 0 {
+		s.SetSent(h, s.Sent(h).Without(node))
+	}
+}
+
+// missGotJob is called when this node has no space to record a GOTJOB. It will ask that node again, but without the body.
+func (s *Shard) missGotJob(id *jobid.ID, node uint16) {
+	if h := s.Handle(id); h != 0 && s.Sent(h).Has(node) {
+		s.Copies(h).NoteGiven(node)
+	}
+	s.markUnsent(id, node)
+}
+
+// ResendCopies is called when links to or from some nodes were replaced. Copies that they have not confirmed are sent again: at
+// once if a producer waits. It visits up to n jobs from position pos on (0 at first), and returns the position to continue from, -1 at
+// the end.
+func (s *Shard) ResendCopies(now, pos int64, n int, replaced nodeset.Set) int64 {
+	return s.Walk(pos, n, func(h uint32) {
+		sent := s.Sent(h)
+		if sent.And(replaced).Empty() {
+			return
+		}
+		s.SetSent(h, sent.Minus(replaced))
+		c := s.Copies(h)
+		urgent := s.awaited(h) || c.ActAt() == 0
+		if c.Is(table.FlagSpreading) && urgent {
+			s.Reschedule(h, func() { c.Schedule(now) })
+		}
+	})
+}

@@ -1,0 +1,135 @@
+package protocol
+
+import (
+	"github.com/disqo/disqo/store/internal/queues"
+	"github.com/disqo/disqo/store/internal/table"
+	"github.com/disqo/disqo/store/model"
+	"github.com/disqo/disqo/store/nodeset"
+	"github.com/disqo/disqo/store/planted"
+	"github.com/disqo/disqo/store/wire"
+)
+
+// Tick does what is due at now, for at most budget jobs: TTLs, delays and leases end, and the protocol repeats
+// messages. It reports whether more is due already.
+func (s *Shard) Tick(now int64, budget int, fx *model.Effects) (more bool) {
+	s.tickOrphanAcks(now, fx)
+	s.tickClaims(now, fx)
+	s.tickNotices(now, fx)
+	s.tickStale(now, fx)
+	if s.dropSuperseded(now, budget, fx) {
+		return true
+	}
+	if s.ExpireLists(now, budget, fx) || s.ExpireFinished(now, budget, fx) || s.endPauses(now, budget, fx) || s.tickLimiters(now, budget, fx) {
+		return true
+	}
+	for budget > 0 && len(fx.Outbox.Buf)+len(fx.Journal.Buf) < model.MaxOutbox {
+		n := min(budget, tickStep)
+		budget -= n
+		more = s.FireTimers(now, n, func(h uint32) { s.timerFired(now, h, fx) })
+		if !more {
+			return false
+		}
+	}
+	return true
+}
+
+// tickStep is after how many jobs Tick checks the size of its messages and records.
+const tickStep = 16
+
+// timerFired does what is due for a job. Its timer has been stopped.
+func (s *Shard) timerFired(now int64, h uint32, fx *model.Effects) {
+	j := s.Slot(h)
+	s.StartTimer(h, j) // every path below calls Reschedule or drop, which stop it again
+	if j.Expires() <= now {
+		s.expire(now, h, fx)
+		return
+	}
+	if a := s.Attributes(h); a != nil && a.InformAt() != 0 && a.InformAt() <= now {
+		s.informNext(now, h, a, fx)
+		return
+	}
+	c := s.Copies(h)
+	if c != nil && c.ActAt() != 0 && c.ActAt() <= now {
+		switch {
+		case j.State() == table.StateAcked:
+			s.collectInTurn(now, h, fx)
+		case c.Is(table.FlagSpreading):
+			s.retryCopies(now, h, fx)
+		case s.HandedOver(h):
+			s.drop(now, h, fx)
+		case c.Is(table.FlagDraining) && s.worthWaiting(h):
+			s.Reschedule(h, func() { c.Schedule(now + drainWait) })
+		default:
+			s.settleHolders(now, h, c, fx)
+		}
+		return
+	}
+	if s.ExtendLease(now, h, j) {
+		return
+	}
+	if j.State() == table.CopyDelayed {
+		s.endDelayOfCopy(now, h)
+		return
+	}
+	if s.mayRest(h, c) {
+		s.Reschedule(h, func() { c.SetAsked(table.Resting) })
+		return
+	}
+	if c != nil && c.Asked() < table.AskedAll && c.AskTime(j.Due()) <= now && !s.asksInVain(h, c) && !planted.Is(planted.ForgetWillQueue) {
+		s.askHolders(now, h, c, fx)
+		return
+	}
+	if s.isHeldByPause(h) {
+		s.fallDueInPause(now, h, j, fx)
+		return
+	}
+	if !s.leaveToOwner(now, h) {
+		s.timeIsUp(now, h, j, fx)
+	}
+}
+
+// settleHolders is called some time after this node has got a job by a handover, or has asked another one to take over its
+// copy. The other holders may not know of the new copy, and would not tell its node about the acknowledgement.
+func (s *Shard) settleHolders(now int64, h uint32, c *table.Copies, fx *model.Effects) {
+	if silent := s.Pending(h); !silent.Empty() {
+		s.CheckCopies(now, silent, nodeset.Set{}) // if this node stays, it must not count on them
+	}
+	s.SetPending(h, nodeset.Set{})
+	s.Reschedule(h, func() {
+		c.CancelDrain()
+	})
+	if j := s.Slot(h); j.Retry() > 0 {
+		s.send(s.Others(h), &wire.Holders{ID: *j.ID(), Holders: s.Holders(h)}, fx)
+	}
+}
+
+// asksInVain reports whether a pause keeps this node from queueing a job, and it has no location to confirm. Other holders
+// would give way to its questions until they have no deferrals left, and then not when it matters.
+func (s *Shard) asksInVain(h uint32, c *table.Copies) bool {
+	return c.Location() == table.LocationUnknown && !c.Is(table.FlagsOfStandby) && !s.Slot(h).MayBeLeased() && s.isHeldByPause(h)
+}
+
+// Evict removes up to n jobs that will never be delivered again, the oldest first, and returns how many it removed.
+func (s *Shard) Evict(now int64, n int, fx *model.Effects) int {
+	for i := range n {
+		h, ok := s.OldestSpent()
+		if !ok {
+			return i
+		}
+		if s.HandedOver(h) {
+			s.HandOverKey(now, s.Slot(h).ID())
+		} else {
+			s.end(h, wire.Gone, false, fx)
+		}
+		s.drop(now, h, fx)
+	}
+	return n
+}
+
+// tickLimiters serves the consumers that have waited for a limit, at up to n limiters. It reports whether more are due.
+func (s *Shard) tickLimiters(now int64, n int, fx *model.Effects) (more bool) {
+	if s.ContinueRebuild() && !s.serveUnserved(now, n, fx) { // queues that have lost their limiters
+		s.EndRebuild()
+	}
+	return s.WakeLimiters(now, n, tickStep, func(q *queues.Queue) { s.serveWaiters(now, q, fx) })
+}

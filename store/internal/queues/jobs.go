@@ -1,0 +1,314 @@
+package queues
+
+import (
+	"github.com/disqo/disqo/store/internal/table"
+	"github.com/disqo/disqo/store/jobid"
+	"github.com/disqo/disqo/store/model"
+	"github.com/disqo/disqo/store/wire"
+)
+
+// A job enters the table, changes its state and leaves only through these methods, which keep its queue in step.
+
+// Get returns a view of a job.
+func (s *Registry) Get(id *jobid.ID) (*model.Job, bool) {
+	h := s.Handle(id)
+	if h == 0 {
+		return nil, false
+	}
+	j := s.JobView(h)
+	if o := s.Keys().Of(*id); o != nil {
+		j.Key = o.Text
+	}
+	return j, true
+}
+
+// Reschedule runs a change of a job's state or of its times. The job's timer, its group and the counts depend on these, so they
+// change nowhere else once the job is in the table. TestTimesChangeInReschedule checks that.
+func (s *Registry) Reschedule(h uint32, change func()) {
+	j := s.Slot(h)
+	s.unschedule(h, j)
+	change()
+	s.schedule(h, j)
+}
+
+func (s *Registry) schedule(h uint32, j *table.Slot) {
+	s.StartTimer(h, j)
+	s.count(h, j, 1)
+	if s.limiters.inUse {
+		s.updateStanding(h)
+	}
+	if s.agenda != nil {
+		s.updateAgenda(h)
+	}
+}
+
+func (s *Registry) unschedule(h uint32, j *table.Slot) {
+	s.count(h, j, -1)
+	s.StopTimer(j)
+}
+
+// InsertJob makes a job known whose slot is filled. It is not in its queue's order yet.
+func (s *Registry) InsertJob(h uint32, j *table.Slot, q *Queue) {
+	s.Register(h, j)
+	q.refs++
+	s.touched.touch(q.num)
+	s.countKind(q, h, j, 1)
+	if !q.list.unshared {
+		q.list.unshared = !s.UsedAsList(q) || !s.Follows(s.View().Leader) || !s.Holders(h).Has(s.View().Leader)
+	}
+	if j.State() != table.StateAcked {
+		q.bytes += int64(j.BodyLen())
+	}
+	s.schedule(h, j)
+	if q.ruled != nil {
+		q.ruled.peak = max(q.ruled.peak, q.held().Jobs)
+	}
+}
+
+// RemoveJob forgets a job and frees its memory.
+func (s *Registry) RemoveJob(h uint32, fx *model.Effects) {
+	s.JournalRemoved(h, fx)
+	j := s.Slot(h)
+	q := s.queues[j.Queue()]
+	if !s.IsLoading() {
+		s.removeFromOrder(h, j, q)
+	}
+	if j.State() != table.StateAcked {
+		q.bytes -= int64(j.BodyLen())
+	}
+	s.unschedule(h, j)
+	if s.limiters.inUse {
+		s.DropStanding(h)
+	}
+	if s.agenda != nil {
+		s.leaveAgenda(h)
+	}
+	s.countKind(q, h, j, -1)
+	s.Unregister(h, j)
+	q.refs--
+	if q.refs == 0 && (q.list.expiry != nil || q.list.phase != 0) {
+		s.dropList(q, fx)
+	}
+	s.ReleaseQueue(q)
+}
+
+// countKind adds n to the numbers that include jobs of this kind.
+func (s *Registry) countKind(q *Queue, h uint32, j *table.Slot, n int32) {
+	if j.LeaderServes() {
+		s.countServed(q, h, n)
+	}
+}
+
+func (s *Registry) countServed(q *Queue, h uint32, n int32) {
+	q.list.served += n
+	s.served += int(n)
+	if s.KindOf(h, s.Slot(h)).IsPopped() {
+		q.list.elements += n
+	}
+}
+
+// removeFromOrder takes a job out of the order of its queue's queued or dead jobs.
+func (s *Registry) removeFromOrder(h uint32, j *table.Slot, q *Queue) {
+	switch j.State() {
+	case table.StateQueued:
+		q.jobs.Delete(h)
+		s.noteChange(q, j)
+	case table.StateDead:
+		q.dead.Delete(h)
+	}
+}
+
+// PutInQueue puts a job that is active or has waited for copies into its queue, and returns the queue.
+// The queue exists from then on.
+func (s *Registry) PutInQueue(now int64, h uint32, j *table.Slot) *Queue {
+	q := s.queues[j.Queue()]
+	s.MakeLive(q, now)
+	s.Reschedule(h, func() { s.BecomeQueued(now, h, j) })
+	s.addToOrder(now, h, j, q)
+	return q
+}
+
+// InsertQueued makes a job known whose slot is filled, and queues it. The job is counted and gets its timer only once.
+func (s *Registry) InsertQueued(now int64, h uint32, j *table.Slot, q *Queue) {
+	s.MakeLive(q, now)
+	s.BecomeQueued(now, h, j)
+	s.InsertJob(h, j, q)
+	s.addToOrder(now, h, j, q)
+}
+
+// addToOrder gives a job that has just become queued its place in the queue.
+func (s *Registry) addToOrder(now int64, h uint32, j *table.Slot, q *Queue) {
+	q.jobs.Load(h)
+	s.noteChange(q, j)
+	q.atime = now
+	s.CountEvent(q, EventQueued)
+	q.list.version.countEntry(j, 1)
+}
+
+// TakeFromQueue sets a queued job aside.
+func (s *Registry) TakeFromQueue(now int64, h uint32, j *table.Slot) {
+	q := s.queues[j.Queue()]
+	q.jobs.Delete(h)
+	s.noteChange(q, j)
+	s.Reschedule(h, func() { j.BecomeSetAside(j.Due()) })
+	q.atime = now
+	if !s.UsedAsList(q) {
+		q.leftAt = now
+	}
+	s.CountEvent(q, EventLeft)
+}
+
+// MarkDead puts a job among the dead ones of its queue. Its generation must say that it is dead.
+func (s *Registry) MarkDead(now int64, h uint32) {
+	j := s.Slot(h)
+	if j.State() == table.StateQueued {
+		s.TakeFromQueue(now, h, j)
+	}
+	s.Reschedule(h, func() { s.BecomeDead(h) })
+	q := s.queues[j.Queue()]
+	s.MakeLive(q, now)
+	if q.dead == nil {
+		q.dead = s.NewOrder()
+	}
+	q.dead.Set(h)
+}
+
+// Revive makes a dead job an active one, as if another node had it. Its generation must say that it lives.
+func (s *Registry) Revive(now int64, h uint32) {
+	j := s.Slot(h)
+	s.queues[j.Queue()].dead.Delete(h)
+	s.Reschedule(h, func() { s.BecomeUnplaced(now, h) })
+}
+
+// ToAcked makes a job an acknowledged one. It has no body. If the job was moved, its new id takes the place of the
+// body.
+func (s *Registry) ToAcked(h uint32, j *table.Slot, successor jobid.ID, fx *model.Effects) {
+	logged := s.ReleaseRecord(h)
+	s.removeFromOrder(h, j, s.queues[j.Queue()])
+	if s.limiters.inUse {
+		s.DropStanding(h) // its attributes say where it is in its line
+	}
+	s.queues[j.Queue()].bytes -= int64(j.BodyLen())
+	s.Reschedule(h, func() { s.BecomeAcked(h, j, &successor) })
+	if logged {
+		s.JournalJob(h, fx)
+	}
+}
+
+// SetBody replaces the body of a job that is not acknowledged. The caller must record the job.
+func (s *Registry) SetBody(h uint32, body []byte) {
+	j := s.Slot(h)
+	if jobs := s.queues[j.Queue()].jobs; j.State() == table.StateQueued && s.IsMember(h) { // its place depends on its body
+		jobs.Delete(h)
+		defer jobs.Load(h)
+	}
+	growth := s.ReplaceBody(h, body)
+	s.queues[j.Queue()].bytes += growth
+	s.touched.touch(j.Queue())
+}
+
+// SetPriority gives a job another place in its queue. changes is how often its priority was changed.
+func (s *Registry) SetPriority(h uint32, priority uint32, changes uint16) {
+	j, a := s.Slot(h), s.Attributes(h)
+	jobs := s.queues[j.Queue()].jobs
+	s.DropStanding(h)
+	if j.State() == table.StateQueued {
+		jobs.Delete(h)
+	}
+	a.Reprioritize(priority, changes)
+	s.updateStanding(h)
+	if j.State() == table.StateQueued {
+		jobs.Load(h)
+	}
+}
+
+// SetAttributes gives a job the attributes of its producer, of a record or of a message. The job must not be scheduled.
+func (s *Registry) SetAttributes(h uint32, from *wire.Attributes) {
+	s.DropStanding(h)
+	s.StoreAttributes(h, from)
+}
+
+// Show returns a view of a job, which may be a finished one that KEEP keeps.
+func (s *Registry) Show(id *jobid.ID) (*model.Job, bool) {
+	if f := s.Finished().Find(id); f != nil {
+		return s.FinishedView(f), true
+	}
+	return s.Get(id)
+}
+
+// Dequeue takes a job out of its queue without delivering it. An at-least-once job comes back after its retry time.
+func (s *Registry) Dequeue(now int64, id *jobid.ID, fx *model.Effects) bool {
+	h := s.Handle(id)
+	if h == 0 {
+		return false
+	}
+	j := s.Slot(h)
+	if j.State() != table.StateQueued {
+		return false
+	}
+	next := model.NextPeriod(j.Due(), j.Retry(), now)
+	s.TakeFromQueue(now, h, j)
+	s.Reschedule(h, func() {
+		j.Retime(next)
+		s.BecomeIdle(h)
+	})
+	s.JournalState(h, true, fx)
+	return true
+}
+
+// LeasedFrom returns the queue of a job if a consumer of this node still has it from the delivery with that
+// Job.DeliverySeq.
+func (s *Registry) LeasedFrom(id *jobid.ID, seq uint8) (queue string, ok bool) {
+	h := s.Handle(id)
+	if h == 0 {
+		return "", false
+	}
+	j := s.Slot(h)
+	if j.DeliverySeq() != seq || !j.WithConsumer() {
+		return "", false
+	}
+	return s.queues[j.Queue()].name, true
+}
+
+// ExtendLease extends a lease that ended during a stall, and reports whether it did.
+func (s *Registry) ExtendLease(now int64, h uint32, j *table.Slot) bool {
+	until, stalled := s.LeaseAfterStall(j)
+	if !stalled || until <= now {
+		return false
+	}
+	s.Reschedule(h, func() { j.Prolong(until) })
+	return true
+}
+
+// RenewLease keeps a job out of its queue for another RETRY. It returns false if that has only prolonged a delay, because no consumer
+// can have the job yet.
+func (s *Registry) RenewLease(now int64, h uint32, j *table.Slot) bool {
+	c, until := s.Copies(h), max(j.Due(), now+j.RetryMillis())
+	mayBeTakenOver := c != nil && s.EndOfDelay(j) <= now && s.IsRejoining(now) // this node was away when the delay ended
+	stillDelayed := j.State() == table.StateDelayed && !mayBeTakenOver && !s.IsAdopted(h)
+	if j.State() == table.StateWaitRepl || stillDelayed {
+		s.Reschedule(h, func() { j.Prolong(until) })
+		return false
+	}
+	c.PreferClient()
+	s.Reschedule(h, func() { s.BecomeBusy(h, until) })
+	return true
+}
+
+// QueueInPlaceOfOwner queues a copy whose job was queued at an owner that does not answer, so that DEQUEUE finds it.
+func (s *Registry) QueueInPlaceOfOwner(now int64, h uint32) {
+	j, c := s.Slot(h), s.Copies(h)
+	if s.IsStandby(h) && j.State().InCluster() == model.Queued && c.Is(table.FlagUnclaimed) {
+		s.PutInQueue(now, h, j)
+	}
+}
+
+// Reorder runs a change like Reschedule, and gives a queued job the place that its new attributes call for. The state must stay.
+func (s *Registry) Reorder(h uint32, change func()) {
+	if j := s.Slot(h); j.State() == table.StateQueued {
+		jobs := s.queues[j.Queue()].jobs
+		jobs.Delete(h)
+		defer jobs.Load(h)
+	}
+	s.Reschedule(h, change)
+}

@@ -1,0 +1,270 @@
+package queues
+
+import (
+	"maps"
+	"slices"
+
+	"github.com/disqo/disqo/store/internal/tree"
+	"github.com/disqo/disqo/store/jobid"
+	"github.com/disqo/disqo/store/model"
+	"github.com/disqo/disqo/store/record"
+	"github.com/disqo/disqo/store/wire"
+)
+
+// EXPIRE sets a time at which all queued jobs of a list are deleted. Only the node that serves the list deletes them. The
+// other holders know the time in case they take over. protocol/list_expiry.go has what happens if one of them is away.
+//
+// As in Redis, the time belongs to one life of the list: a job that is added to the empty list ends it. A node keeps the
+// time only while it has a job of the list, and believes another node only about a list of which both have a job. So a
+// node that was away cannot bring back the time of an earlier life.
+
+// expiry is the expiry time of a list. Times are in milliseconds.
+type expiry struct {
+	at         int64 // 0: never
+	stamp      int64 // when it was set; the latest one wins
+	recordedIn uint32
+	spared     int // jobs at the front that were added after the time, while the others are deleted
+}
+
+// expiries has the lists of a shard that expire.
+type expiries struct {
+	lists tree.Of[*Queue] // the next one first; nil until there is one
+	next  int64           // its time; 0: there is none
+	held  []*Queue        // their time has come, and the leader may still gather elements of them
+
+	dropped int64 // the latest stamp that this node has forgotten, and others may still have
+}
+
+func expiresBefore(a, b *Queue) bool {
+	x, y := a.list.expiry.at, b.list.expiry.at
+	return x < y || x == y && a.num < b.num
+}
+
+// set changes the time of a list that has an expiry.
+func (x *expiries) set(q *Queue, at int64) {
+	if x.lists == nil {
+		x.lists = tree.New(expiresBefore)
+	}
+	e := q.list.expiry
+	x.lists.Delete(q)
+	e.at, e.spared = at, 0
+	if at != 0 {
+		x.lists.Set(q)
+	}
+	x.findNext()
+}
+
+func (x *expiries) findNext() {
+	x.next = 0
+	if first, ok := x.lists.Min(); ok {
+		x.next = first.list.expiry.at
+	}
+}
+
+// hold sets a list aside whose queued jobs have expired. It keeps its time.
+func (x *expiries) hold(q *Queue) {
+	x.lists.Delete(q)
+	x.held = append(x.held, q)
+	x.findNext()
+}
+
+// resume lets a list expire again that was set aside. It does no harm to other queues.
+func (x *expiries) resume(q *Queue) {
+	if at := q.list.expiresAt(); at != 0 {
+		x.set(q, at)
+	}
+}
+
+func (l *list) expiresAt() int64 {
+	if l.expiry == nil {
+		return 0
+	}
+	return l.expiry.at
+}
+
+// NextExpiry returns when the next list expires, in milliseconds; 0 if none does.
+func (s *Registry) NextExpiry() int64 { return s.expiries.next }
+
+// ExpiresAt returns when a list expires, in milliseconds; 0 if it does not, or has no queued job.
+func (s *Registry) ExpiresAt(name []byte) int64 {
+	if s.Len(name) == 0 {
+		return 0
+	}
+	return s.Lookup(name).list.expiresAt()
+}
+
+func (s *Registry) storeExpiry(q *Queue, at, stamp int64, fx *model.Effects) {
+	if q.list.expiry == nil {
+		q.list.expiry = &expiry{}
+	}
+	s.expiries.set(q, at)
+	q.list.expiry.stamp = stamp
+	s.journalExpiry(q, fx)
+	fx.Journal.Awaited = fx.Journal.Awaited || s.IsRecording()
+}
+
+// dropExpiry is called when the last job of a queue is gone. fx is nil if that is not recorded.
+func (s *Registry) dropExpiry(q *Queue, fx *model.Effects) {
+	if q.list.expiry.at != 0 {
+		s.expiries.set(q, 0)
+		if fx != nil {
+			s.journalExpiry(q, fx)
+		}
+	}
+	s.noteExpiryRecord(q, 0)
+	s.expiries.dropped, q.list.expiry = max(s.expiries.dropped, q.list.expiry.stamp), nil
+}
+
+func (s *Registry) journalExpiry(q *Queue, fx *model.Effects) {
+	if s.IsRecording() {
+		s.noteExpiryRecord(q, s.Segment())
+		s.appendExpiry(q.name, q.list.expiry, fx)
+	}
+}
+
+func (s *Registry) appendExpiry(name string, e *expiry, fx *model.Effects) {
+	fx.Journal.Buf = record.AppendExpiry(fx.Journal.Buf, name, s.AOFTime(min(e.at, model.MaxTime-1)), e.stamp)
+	fx.Journal.End()
+}
+
+// noteExpiryRecord notes that the record of an expiry is in segment; 0: it is not needed.
+func (s *Registry) noteExpiryRecord(q *Queue, segment uint32) {
+	s.MoveRecord(&q.list.expiry.recordedIn, segment, int64(record.ExpiryFixed+len(q.name)))
+}
+
+// rewriteExpiry writes the record of a list's expiry again if it is in a segment before below. It reports false if that
+// does not fit.
+func (s *Registry) rewriteExpiry(q *Queue, below uint32, fits func(int64) bool, fx *model.Effects) bool {
+	if e := q.list.expiry; e == nil || e.recordedIn >= below {
+		return true
+	}
+	if !fits(int64(record.ExpiryFixed + len(q.name))) {
+		return false
+	}
+	s.journalExpiry(q, fx)
+	return true
+}
+
+// ReplayExpiry keeps the record of a list's expiry time for SettleLists. The latest one wins.
+func (s *Registry) ReplayExpiry(r *record.Record) {
+	if s.loadedExpiries == nil {
+		s.loadedExpiries = map[string]expiry{}
+	}
+	s.loadedExpiries[string(r.Queue)] = expiry{at: r.Until, stamp: r.Time, recordedIn: s.Segment()}
+	if r.Until == 0 && s.Lookup(r.Queue) == nil {
+		delete(s.loadedExpiries, string(r.Queue))
+	}
+}
+
+// settleExpiries applies what the AOF says about expiry times. Those of lists without a job are over.
+func (s *Registry) settleExpiries(fx *model.Effects) {
+	for _, name := range slices.Sorted(maps.Keys(s.loadedExpiries)) {
+		switch e, q := s.loadedExpiries[name], s.names[name]; {
+		case q != nil && q.refs > 0:
+			q.list.expiry = (&expiry{stamp: e.stamp})
+			if e.at != 0 {
+				s.expiries.set(q, min(max(1, e.at+s.ClockShift()), model.MaxTime-1))
+			}
+			s.noteExpiryRecord(q, e.recordedIn)
+		case e.at != 0 && s.IsRecording():
+			s.appendExpiry(name, &expiry{stamp: e.stamp}, fx)
+		}
+	}
+	s.loadedExpiries = nil
+}
+
+// HasExpiry reports whether an expiry time was set or removed since the queue last had no job.
+func (q *Queue) HasExpiry() bool { return q.list.expiry != nil }
+
+// ExpiresAt returns when the list expires, in milliseconds; 0: never.
+func (q *Queue) ExpiresAt() int64 { return q.list.expiresAt() }
+
+// ExpiryStamp returns when the expiry time was last set or removed, in milliseconds; 0: never. The latest stamp wins.
+func (q *Queue) ExpiryStamp() int64 {
+	if q.list.expiry == nil {
+		return 0
+	}
+	return q.list.expiry.stamp
+}
+
+// StampExpiry sets and records the expiry time of a list that has a job. Its stamp wins against all that this node has seen.
+func (s *Registry) StampExpiry(now int64, q *Queue, at int64, fx *model.Effects) {
+	stamp := max(s.ToClusterTime(now), s.LastCreated()/1e6, s.NewestForeign()/1e6) // no job of the list was added later
+	if e := q.list.expiry; e != nil {
+		stamp = max(stamp, e.stamp+1)
+	} else {
+		stamp = max(stamp, s.expiries.dropped+1)
+	}
+	s.storeExpiry(q, at, stamp, fx)
+}
+
+// clocksAgree is by how many milliseconds another clock may seem to differ. Within that, times are taken as they are, so
+// EXPIRETIME stays the same after a takeover.
+const clocksAgree = 1000
+
+// MergeList takes over the direction and the expiry time that another node reports, if they are news or come from the leader. It
+// ignores a report about another life of the list.
+func (s *Registry) MergeList(now int64, from uint16, m *wire.List, fx *model.Effects) {
+	q := s.Lookup(m.Queue)
+	otherLife := m.Element != (jobid.ID{}) && !s.Lives(&m.Element)
+	if q == nil || q.refs == 0 || otherLife {
+		return
+	}
+	believed := s.View().Role == model.Follower && from == s.View().Leader
+	tail := model.Side(m.Tail)
+	turned := believed && tail != q.list.tail
+	if isNews := q.list.tail == 0 || turned; isNews && tail.IsValid() {
+		s.setTail(q, tail, fx)
+		s.RecordList(q, fx)
+	}
+	s.mergePhase(q, m, believed, fx)
+	e := q.list.expiry
+	known := e != nil && m.Stamp == e.stamp && m.Expires == e.at
+	outdated := e != nil && m.Stamp <= e.stamp && !believed
+	if m.Stamp == 0 || known || outdated {
+		return
+	}
+	at := m.Expires
+	if ahead := int64(int32(m.Sent - uint32(now))); at != 0 && max(ahead, -ahead) > clocksAgree {
+		at = min(max(1, at-ahead), model.MaxTime-1)
+	}
+	s.storeExpiry(q, at, m.Stamp, fx)
+}
+
+// StepExpiry looks at one job of the list that expires next, whose time must have come. h is a job that the caller must delete, or 0.
+// done says that only jobs are left that were added after the time: the caller must remove the time then. While the leader gathers, such a
+// list is set aside instead, because further elements may arrive.
+func (s *Registry) StepExpiry() (q *Queue, h uint32, done bool) {
+	q, _ = s.expiries.lists.Min()
+	e := q.list.expiry
+	if !q.live || e.spared >= q.jobs.Len() {
+		if s.View().Gathering {
+			s.expiries.hold(q)
+		}
+		return q, 0, !s.View().Gathering
+	}
+	h = q.Queued(e.spared)
+	if s.Added(h)/1e6 > max(s.ToClusterTime(e.at), e.stamp) {
+		e.spared++
+		return q, 0, false
+	}
+	return q, h, false
+}
+
+// ResumeExpiries goes on with the lists that StepExpiry has set aside, once the leader has gathered all elements.
+func (s *Registry) ResumeExpiries() {
+	if s.expiries.held != nil {
+		s.resumeHeld()
+	}
+}
+
+// resumeHeld is a function of its own so that ResumeExpiries, which precedes each change, is inlined.
+func (s *Registry) resumeHeld() {
+	if s.View().Gathering {
+		return
+	}
+	for _, q := range s.expiries.held {
+		s.expiries.resume(q)
+	}
+	s.expiries.held = nil
+}

@@ -1,0 +1,232 @@
+package queues
+
+import (
+	"cmp"
+
+	"github.com/disqo/disqo/store/internal/line"
+	"github.com/disqo/disqo/store/internal/ranked"
+	"github.com/disqo/disqo/store/model"
+	"github.com/disqo/disqo/store/wire"
+)
+
+// order has the queued jobs of a queue in order of delivery: by priority, then by place. Jobs with the default priority
+// have a line of their own, so that other priorities cost them nothing. The members of a sorted set come before all lines;
+// PopMin, PopMax and Around are not for such a queue.
+type order struct {
+	s       *Registry
+	usual   *line.Line // the default priority
+	urgent  *line.Line // lower numbers; nil, like the next two, until a job has another priority
+	late    *line.Line // higher numbers
+	special *line.Line // the jobs of urgent and late, oldest first
+	set     *SortedSet // nil until a job is a member
+	members int        // its length
+}
+
+func (s *Registry) newQueueOrder() *order { return &order{s: s, usual: line.New(s.Ahead)} }
+
+// beforeByPriority orders jobs by priority, then by place.
+func (s *Registry) beforeByPriority(a, b uint32) bool {
+	if c := cmp.Compare(s.Priority(a), s.Priority(b)); c != 0 {
+		return c < 0
+	}
+	return s.Ahead(a, b)
+}
+
+// lineOf returns the line of jobs with that priority.
+func (o *order) lineOf(priority uint32) *line.Line {
+	switch {
+	case priority == wire.DefaultPriority:
+		return o.usual
+	case o.special == nil:
+		o.special = line.New(o.s.Ahead)
+		o.urgent = line.New(o.s.beforeByPriority)
+		o.late = line.New(o.s.beforeByPriority)
+	}
+	if priority < wire.DefaultPriority {
+		return o.urgent
+	}
+	return o.late
+}
+
+// Len returns the number of jobs.
+func (o *order) Len() int {
+	if o.special == nil {
+		return o.usual.Len() + o.members
+	}
+	return o.usual.Len() + o.special.Len() + o.members
+}
+
+// Load adds a job.
+func (o *order) Load(h uint32) {
+	if o.s.HasHistoriesOrScores() && o.s.IsMember(h) {
+		h = o.loadMember(h)
+		if h == 0 {
+			return
+		}
+	}
+	p := o.s.Priority(h)
+	o.lineOf(p).Load(h)
+	if p != wire.DefaultPriority {
+		o.special.Load(h)
+	}
+}
+
+// Delete removes a job.
+func (o *order) Delete(h uint32) {
+	if o.set != nil && o.s.IsMember(h) && o.deleteMember(h) {
+		return
+	}
+	p := o.s.Priority(h)
+	o.lineOf(p).Delete(h)
+	if p != wire.DefaultPriority {
+		o.special.Delete(h)
+	}
+}
+
+// Min returns the job that is delivered next.
+func (o *order) Min() (uint32, bool) {
+	if o.members > 0 {
+		return o.GetAt(0)
+	}
+	if o.special == nil {
+		return o.usual.Min()
+	}
+	for _, t := range [...]*line.Line{o.urgent, o.usual, o.late} {
+		if h, ok := t.Min(); ok {
+			return h, true
+		}
+	}
+	return 0, false
+}
+
+// PopMin removes and returns the job that is delivered next.
+func (o *order) PopMin() (uint32, bool) {
+	if o.special == nil {
+		return o.usual.PopMin()
+	}
+	h, ok := o.Min()
+	if ok {
+		o.Delete(h)
+	}
+	return h, ok
+}
+
+// PopMax removes and returns the job that is delivered last.
+func (o *order) PopMax() (uint32, bool) {
+	if o.special == nil {
+		return o.usual.PopMax()
+	}
+	h, ok := o.GetAt(o.Len() - 1)
+	if ok {
+		o.Delete(h)
+	}
+	return h, ok
+}
+
+// GetAt returns the i-th job.
+func (o *order) GetAt(i int) (uint32, bool) {
+	if 0 <= i && i < o.members {
+		return o.set.at(model.Lowest, i), true
+	}
+	jobs, at := o.lineAt(i - o.members)
+	return jobs.GetAt(at)
+}
+
+// Around returns a run of consecutive jobs that includes the i-th one, and its index in that run.
+func (o *order) Around(i int) (jobs []uint32, at int) {
+	l, at := o.lineAt(i)
+	return l.Around(at)
+}
+
+// lineAt returns the line that has the i-th job, and its position there.
+func (o *order) lineAt(i int) (*line.Line, int) {
+	switch {
+	case o.special == nil:
+		return o.usual, i
+	case i < o.urgent.Len():
+		return o.urgent, i
+	case i < o.urgent.Len()+o.usual.Len():
+		return o.usual, i - o.urgent.Len()
+	}
+	return o.late, i - o.urgent.Len() - o.usual.Len()
+}
+
+// Oldest returns the job with the earliest place, or the first member.
+func (o *order) Oldest() (uint32, bool) {
+	if o.members > 0 {
+		return o.Min()
+	}
+	h, ok := o.usual.Min()
+	if o.special == nil {
+		return h, ok
+	}
+	a, any := o.special.Min()
+	specialIsOlder := ok && any && o.s.Ahead(a, h)
+	if !ok || specialIsOlder {
+		return a, any
+	}
+	return h, ok
+}
+
+// Scan calls yield with the jobs in order of delivery, until yield returns false.
+func (o *order) Scan(yield func(uint32) bool) {
+	more := true
+	if o.set != nil {
+		o.set.byScore.Walk(0, 1, func(e ranked.Entry) bool {
+			more = yield(e.Job)
+			return more
+		})
+	}
+	if more {
+		o.scanLines(yield)
+	}
+}
+
+func (o *order) scanLines(yield func(uint32) bool) {
+	more := true
+	each := func(h uint32) bool {
+		more = yield(h)
+		return more
+	}
+	if o.special != nil {
+		o.urgent.Scan(each)
+	}
+	if more {
+		o.usual.Scan(each)
+	}
+	if o.special != nil && more {
+		o.late.Scan(each)
+	}
+}
+
+// Rank is the place of a job in the order of a queue.
+type Rank struct {
+	priority uint32
+	ctime    int64 // nanoseconds
+}
+
+func (a Rank) before(b Rank) bool {
+	return cmp.Or(cmp.Compare(a.priority, b.priority), cmp.Compare(a.ctime, b.ctime)) < 0
+}
+
+// Urgency compares the next jobs of several queues.
+type Urgency struct{ rank Rank }
+
+// Before reports whether a job goes before another one.
+func (u Urgency) Before(other Urgency) bool { return u.rank.before(other.rank) }
+
+// Urgency returns how urgent the first job of a queue is. ok is false if it has none to deliver, apart from its limits.
+func (s *Registry) Urgency(name []byte) (u Urgency, ok bool) {
+	if q := s.Lookup(name); q != nil && q.live && !q.IsSet() && s.HasJobToDeliver(q) {
+		return Urgency{s.rankAt(q, 0)}, true
+	}
+	return u, false
+}
+
+// rankAt returns the rank of the i-th job of a queue, which must exist.
+func (s *Registry) rankAt(q *Queue, i int) Rank {
+	h, _ := q.jobs.GetAt(i)
+	return s.rankOf(h)
+}
+
+func (s *Registry) rankOf(h uint32) Rank { return Rank{s.Priority(h), s.PlaceOf(h)} }

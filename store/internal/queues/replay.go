@@ -1,0 +1,99 @@
+package queues
+
+import (
+	"github.com/disqo/disqo/store/internal/table"
+	"github.com/disqo/disqo/store/jobid"
+	"github.com/disqo/disqo/store/jobkind"
+	"github.com/disqo/disqo/store/model"
+	"github.com/disqo/disqo/store/nodeset"
+	"github.com/disqo/disqo/store/record"
+)
+
+// ReplaySigns gives a job the kind that a note implies, if the note follows a put of an older version.
+func (s *Registry) ReplaySigns(id *jobid.ID, signs jobkind.Signs) {
+	h := s.Handle(id)
+	if h == 0 || !s.IsKindImplied(id) {
+		return
+	}
+	j := s.Slot(h)
+	q := s.queues[j.Queue()]
+	s.countKind(q, h, j, -1)
+	s.Reschedule(h, func() { s.SetKind(h, j, signs.Implied()) })
+	s.countKind(q, h, j, 1)
+}
+
+// ReplayHolders restores what the AOF says about the other holders of a job.
+func (s *Registry) ReplayHolders(h uint32, r *record.Record) {
+	c := s.AddCopies(h)
+	c.RequireCopies(r.Sync)
+	s.SetHolders(h, r.Holders.With(nodeset.Self)) // a backup may be restored on a node with another id
+	s.ReplayFlags(h, r.Flags)
+}
+
+// ReplayDel applies the record that a job is gone. The job may be unknown.
+func (s *Registry) ReplayDel(id *jobid.ID) {
+	if h := s.Handle(id); h != 0 {
+		s.ForgetJob(h)
+	}
+}
+
+// ForgetJob removes a job without a record.
+func (s *Registry) ForgetJob(h uint32) {
+	s.WithoutRecords(func() { s.RemoveJob(h, nil) })
+}
+
+// ReplayQueue applies the record with the PAUSE of a queue. It refuses with ErrTooManyQueues.
+func (s *Registry) ReplayQueue(r *record.Record) error {
+	q := s.Lookup(r.Queue)
+	if q == nil && r.Pause == 0 {
+		return nil
+	}
+	q, err := s.Intern(r.Queue)
+	if err != nil {
+		return err
+	}
+	s.MakeLive(q, s.TimerTime())
+	q.setPauses(model.Pause(r.Pause), false)
+	s.noteQueueRecord(q, s.Segment())
+	return nil
+}
+
+// ReplayFlush drops the jobs, keys and pauses of the queues with the hashes low to high.
+func (s *Registry) ReplayFlush(low, high uint16) {
+	in := func(hash uint16) bool { return low <= hash && hash <= high }
+	for h := uint32(1); h < s.HandleLimit(); h++ {
+		if !s.InUse(h) {
+			continue
+		}
+		if id := s.Slot(h).ID(); in(id.Hash()) {
+			s.ForgetJob(h)
+		}
+	}
+	s.ForgetKeysAndFinished(in)
+	for _, q := range s.queues {
+		if q != nil && q.pause != 0 && in(jobid.Hash16([]byte(q.name))) {
+			q.setPauses(0, false)
+			s.noteQueueRecord(q, 0)
+		}
+	}
+}
+
+// ToNodeTime converts the times of a job that was read from the AOF to this node's clock.
+func (s *Registry) ToNodeTime(h uint32) {
+	if s.ClockShift() == 0 {
+		return
+	}
+	s.Reschedule(h, func() { s.ShiftTimes(h) })
+	if v := s.AttributesOf(h); v != nil {
+		s.SetExtension(h, s.Attributes(h), v.Keep, s.NodeTime(v.DiedAt))
+	}
+}
+
+// RecountBody is called before the replay gives a job a state. The bodies of acknowledged jobs do not count for quotas.
+func (s *Registry) RecountBody(j *table.Slot, state model.State) {
+	if q := s.queues[j.Queue()]; j.State() == table.StateAcked && state != model.Acked {
+		q.bytes += int64(j.BodyLen())
+	} else if j.State() != table.StateAcked && state == model.Acked {
+		q.bytes -= int64(j.BodyLen())
+	}
+}

@@ -1,0 +1,6 @@
+//go:build integration
+
+package storetest
+
+// Stride makes the tests take all their cases.
+const Stride = 1

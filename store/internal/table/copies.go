@@ -1,0 +1,264 @@
+package table
+
+import "github.com/disqo/disqo/store/nodeset"
+
+// Copies has what a shard knows about a job on other nodes: which nodes hold it, and at which node it is queued or
+// leased. A job that only this node ever held has none.
+type Copies struct {
+	// Two bits for each node, by number; Table.wide has the nodes from 64 on. A node with either bit may hold the job.
+	// With only the second one, a copy was sent to it; see Table.sent.
+	holders uint64
+	pending uint64 // the nodes that do not count as copies; see Table.pending
+
+	actAt     int64  // when the protocol has something to do for the job, milliseconds; 0: never
+	until     int64  // until when the location is valid, if it is that of another node; of an acknowledged job: since when it is
+	node      uint16 // the node that has the job, if the location is known
+	sync      uint16 // the number of copies that ADDJOB waits for
+	number    uint32 // of the latest announcement that this node made or heard
+	flags     Flags
+	location  Location // what the latest announcement has said
+	tries     uint8    // how often ActAt was moved
+	asked     Asked    // how far the holders were asked whether the job may be queued here
+	handovers uint8    // how often this node has handed the job over
+	waits     Wait     // why the job waits; see the constants
+	gaveTo    uint8    // the node that this one has handed the job or its copy over to; see NoteGiven
+}
+
+// severalNodes is the value of gaveTo for more than one node, or for a number that does not fit.
+const severalNodes = 255
+
+// NoteGiven notes that this node sends the job to a node. No answer says for certain when it has arrived.
+func (c *Copies) NoteGiven(to uint16) {
+	if c.GaveToOtherThan(to) {
+		to = severalNodes
+	}
+	c.gaveTo = uint8(min(to, severalNodes))
+}
+
+// GaveToOtherThan reports whether this node may have sent the job to another node than this.
+func (c *Copies) GaveToOtherThan(node uint16) bool {
+	return c.gaveTo == severalNodes || c.gaveTo != 0 && uint16(c.gaveTo) != node
+}
+
+// HandedOverTo reports whether this node has handed the job over, and last knew it in the queue of a node.
+func (c *Copies) HandedOverTo(node uint16) bool { return c.handovers > 0 && c.QueuedAt(node) }
+
+// Flags is a set of facts about a job with Copies.
+type Flags uint16
+
+// The flags.
+const (
+	flagPresent     Flags = 1 << iota // the job has copies: this is not an empty place
+	FlagSpreading                     // this node makes copies until enough nodes hold the job
+	FlagExternal                      // this node holds no copy itself
+	FlagDraining                      // another node was asked to take over this node's copy
+	flagWide                          // Table.wide has more holders
+	FlagHandingOver                   // given away by a node that stops, and not yet answered; see Retire
+	FlagUnlocated                     // since its start or freeze, this node has not heard who owns the job
+	FlagRepairing                     // with FlagSpreading: a copy was lost; see protocol/repair.go
+	FlagDeleted                       // of an acknowledged job: it was deleted or moved to another queue, not done
+	FlagUntraced                      // of an acknowledged at-most-once job: it may be at a node that is not among its holders
+	FlagLeaseIntact                   // the lease of the latest delivery by this node has not run out here
+	FlagUnclaimed                     // the job waits at another node, and no consumer is known to have had it since
+	FlagAdopted                       // this node has taken over the delay, lease or back-off from an owner that may return
+	FlagInherited                     // the job is ownerless, and this node counts it for the cluster
+	FlagDefaultSync                   // see Spec.DefaultSync
+	FlagUnattended                    // see KeepWaiting
+)
+
+// Wait is a reason why a job stays in its state.
+type Wait uint8
+
+// The reasons. Each comment begins with the state.
+const (
+	WaitsInStop       Wait = 1 << iota // acknowledged: this node waits for the holders before it stops
+	WaitsBeyondTTL                     // acknowledged: its TTL was extended; see expire
+	WaitsAfterRelease                  // acknowledged: its removal was withheld, and its timer has not run since Release
+	WaitsWithheld                      // acknowledged, while the AOF is read: its removal was withheld
+	WaitsForStart                      // in WaitRepl: it had its copies while View.Starting was set
+
+	deferralShift = iota // the bits above count the deferrals
+)
+
+// Deferrals returns how often this node has let another one go first, since it began to ask.
+func (c *Copies) Deferrals() uint8 { return uint8(c.waits >> deferralShift) }
+
+// SetDeferrals changes Deferrals. n must be below 8.
+func (c *Copies) SetDeferrals(n uint8) {
+	c.waits = c.waits&(1<<deferralShift-1) | Wait(n)<<deferralShift
+}
+
+// FlagsOfStandby has the flags that end when this node has the job, or hears anew where it is.
+const FlagsOfStandby = FlagUnclaimed | FlagInherited
+
+// FlagsUnsettled has the flags which say that a job is being copied or handed over, or that its owner is unknown.
+const FlagsUnsettled = FlagSpreading | FlagExternal | FlagDraining | FlagHandingOver | FlagUnlocated | FlagRepairing
+
+// copiesSize is the size of copies in bytes, and what Used counts for them.
+const copiesSize = 48
+
+// wide has the holders and pending nodes with the numbers from 64 on.
+type wide struct{ holders, pending, sent *nodeset.High }
+
+// Copies returns what is known about the other holders of a job, nil if it never had any.
+func (s *slots) Copies(h uint32) *Copies {
+	h--
+	sl := s.slabs[h/SlabSlots]
+	if sl.copies == nil {
+		return nil
+	}
+	if c := &sl.copies[h%SlabSlots]; c.flags&flagPresent != 0 {
+		return c
+	}
+	return nil
+}
+
+// AddCopies gives a job copies, if it has none. This node is the only holder then.
+func (s *Table) AddCopies(h uint32) *Copies {
+	if c := s.Copies(h); c != nil {
+		return c
+	}
+	sl := s.slots.slabs[(h-1)/SlabSlots]
+	if sl.copies == nil {
+		sl.copies = new([SlabSlots]Copies)
+	}
+	c := &sl.copies[(h-1)%SlabSlots]
+	*c = Copies{flags: flagPresent, holders: 1 << nodeset.Self, asked: AskNever}
+	j := s.Slot(h)
+	switch {
+	case j.state == StateQueued:
+		c.location = LocationQueued
+	case j.MayBeLeased() && j.IsOwn():
+		c.location = LocationLeased
+	}
+	s.charge(j, copiesSize)
+	return c
+}
+
+// dropCopies forgets the other holders of a job.
+func (s *Table) dropCopies(h uint32) {
+	c := s.Copies(h)
+	if c == nil {
+		return
+	}
+	if c.flags&flagWide != 0 {
+		delete(s.wide, h)
+	}
+	if len(s.untold) > 0 {
+		delete(s.untold, h)
+	}
+	*c = Copies{}
+	s.charge(s.Slot(h), -copiesSize)
+}
+
+// Holders returns the nodes that may hold a job. All of them must hear of its acknowledgement.
+func (s *Table) Holders(h uint32) nodeset.Set {
+	holders, _ := s.HoldersAndPending(h)
+	return holders
+}
+
+// HoldersAndPending returns Holders and Pending with one look-up.
+func (s *Table) HoldersAndPending(h uint32) (holders, pending nodeset.Set) {
+	c := s.Copies(h)
+	switch {
+	case c == nil:
+		return nodeset.FromParts(1<<nodeset.Self, nil), nodeset.Set{}
+	case c.flags&flagWide == 0:
+		return nodeset.FromParts(c.holders|c.pending, nil), nodeset.FromParts(c.pending, nil)
+	}
+	high := s.wide[h]
+	return nodeset.FromParts(c.holders|c.pending, high.holders), nodeset.FromParts(c.pending, high.pending)
+}
+
+// IsExternal reports whether this node only looks for holders of a new job, and keeps no copy itself.
+func (s *Table) IsExternal(h uint32) bool {
+	c := s.Copies(h)
+	return c != nil && c.flags&FlagExternal != 0
+}
+
+// Others returns the holders of a job without this node.
+func (s *Table) Others(h uint32) nodeset.Set { return s.Holders(h).Without(nodeset.Self) }
+
+// Pending returns the holders of a job that have not confirmed. They were asked to hold a copy, or said that they have
+// none, but one may be on its way. Of an acknowledged job, they may not know that it is acknowledged.
+func (s *Table) Pending(h uint32) nodeset.Set {
+	_, pending := s.HoldersAndPending(h)
+	return pending
+}
+
+// Confirmed returns the holders of a job that are not pending.
+func (s *Table) Confirmed(h uint32) nodeset.Set {
+	holders, pending := s.HoldersAndPending(h)
+	return holders.Minus(pending)
+}
+
+// Sent returns the pending holders of a job whose answer to a copy is still to come; see protocol/sending.go.
+func (s *Table) Sent(h uint32) nodeset.Set {
+	c := s.Copies(h)
+	if c == nil {
+		return nodeset.Set{}
+	}
+	return nodeset.FromParts(c.pending&^c.holders, s.wideOf(h, c).sent)
+}
+
+// SetSent sets what sent returns. It ignores nodes that are not pending.
+func (s *Table) SetSent(h uint32, to nodeset.Set) {
+	c := s.Copies(h)
+	if c == nil {
+		return
+	}
+	low, _ := to.Parts()
+	c.holders = (c.holders | c.pending) &^ (low & c.pending)
+	if c.flags&flagWide != 0 {
+		w := s.wide[h]
+		_, w.sent = to.And(s.Pending(h)).Parts()
+		s.wide[h] = w
+	}
+}
+
+// wideOf returns the holders of a job with high numbers. Few jobs have any, and looking into the map takes time.
+func (s *Table) wideOf(h uint32, c *Copies) wide {
+	if c.flags&flagWide == 0 {
+		return wide{}
+	}
+	return s.wide[h]
+}
+
+func (s *Table) setWide(h uint32, c *Copies, w wide) {
+	if w.holders == nil {
+		if c.flags&flagWide != 0 {
+			delete(s.wide, h)
+			c.flags &^= flagWide
+		}
+		return
+	}
+	if s.wide == nil {
+		s.wide = map[uint32]wide{}
+	}
+	s.wide[h] = w
+	c.flags |= flagWide
+}
+
+// StoreHolders sets the holders of a job, and those of them that are pending. A node that stays pending keeps its place in Sent.
+func (s *Table) StoreHolders(h uint32, c *Copies, holders, pending nodeset.Set) {
+	lowHolders, highHolders := holders.Parts()
+	lowPending, highPending := pending.Parts()
+	sent := c.pending &^ c.holders & lowPending
+	c.holders, c.pending = lowHolders&^sent, lowPending
+	if highHolders != nil || c.flags&flagWide != 0 {
+		_, highSent := nodeset.FromParts(0, s.wideOf(h, c).sent).And(pending).Parts()
+		s.setWide(h, c, wide{holders: highHolders, pending: highPending, sent: highSent})
+	}
+}
+
+// ProbableHolders returns the nodes that have confirmed a copy of a job, or were sent one by this node.
+func (s *Table) ProbableHolders(h uint32) nodeset.Set {
+	c := s.Copies(h)
+	switch {
+	case c == nil:
+		return nodeset.Set{}
+	case c.gaveTo == severalNodes:
+		return s.Holders(h)
+	}
+	return s.Confirmed(h).Or(s.Sent(h)).With(uint16(c.gaveTo)).And(s.Holders(h))
+}

@@ -1,0 +1,191 @@
+package table
+
+import (
+	"github.com/disqo/disqo/store/jobid"
+	"github.com/disqo/disqo/store/model"
+	"github.com/disqo/disqo/store/nodeset"
+	"github.com/disqo/disqo/store/record"
+	"github.com/disqo/disqo/store/unique"
+)
+
+// This file keeps the keys of package unique in step with their jobs, the memory account and the AOF.
+//
+// Each holder of a job knows its key. Before a node adds a job with a key, it asks all others; see protocol/key_claims.go.
+
+// Times for which the owner of a key is uncertain.
+const (
+	KeyStartWait = 2000 // milliseconds after a start in which a claim waits for nodes that may know that a job is done
+	keyHandover  = 1000 // milliseconds until a question has been answered by all
+)
+
+// SetKey notes that a job of this node has a key.
+func (s *Table) SetKey(id *jobid.ID, name unique.Name, added, until int64, fx *model.Effects) {
+	o := s.keys.Of(*id)
+	if o != nil && !o.Over && o.Until >= until {
+		return
+	}
+	if o == nil {
+		o = s.addKey(id, name)
+		o.Added = added
+	}
+	if o.Over {
+		s.keys.Release(o)
+		o.Over, o.Ended = false, false
+	}
+	if o.HandedOver {
+		o.Until, o.HandedOver = 0, false
+	}
+	o.Until = max(o.Until, until)
+	s.journalKey(o, fx)
+}
+
+func (s *Table) addKey(id *jobid.ID, name unique.Name) *unique.Key {
+	o := s.keys.Add(id, name)
+	s.chargeKey(o.Queue, o.Cost())
+	return o
+}
+
+// HandOverKey is called before this node forgets a job that it has given to another one. A node that asks both about the key
+// may ask one too early and the other one too late. So for a moment, this one says that it is not settled who has the key.
+func (s *Table) HandOverKey(now int64, id *jobid.ID) {
+	if o := s.keys.Of(*id); o != nil && o.Until < now+keyHandover {
+		o.Until, o.HandedOver = now+keyHandover, true
+	}
+}
+
+// NoteKeyEnded is called when a job will never be delivered again, by any node.
+func (s *Table) NoteKeyEnded(j *Slot) {
+	if s.keys.Len() == 0 {
+		return
+	}
+	if o := s.keys.Of(j.id); o != nil {
+		o.MarkEnded(j.repl)
+	}
+}
+
+// EndKey is called when this node has no live copy of a job any more. As long as it knows that the job is done, it can
+// tell others, who may not have heard. gone says that it has forgotten the job.
+func (s *Table) EndKey(id *jobid.ID, gone bool) {
+	o := s.keys.Of(*id)
+	if o == nil {
+		return
+	}
+	if !o.Over && o.Until != 0 {
+		s.keys.Keep(o)
+	}
+	o.Over = true
+	if gone && o.Until == 0 {
+		s.DropKey(o)
+	}
+}
+
+// FreeKey lets others use the key of a job at once: the job was not added, or is removed.
+func (s *Table) FreeKey(id *jobid.ID, fx *model.Effects) {
+	o := s.keys.Of(*id)
+	if o == nil {
+		return
+	}
+	if s.segment != 0 && s.InAOF(o.RecordedIn) {
+		fx.Journal.Buf = record.AppendFreeKey(fx.Journal.Buf, id)
+		fx.Journal.End()
+	}
+	s.DropKey(o)
+}
+
+// DropKey forgets a job with a key.
+func (s *Table) DropKey(o *unique.Key) {
+	s.keys.Remove(o)
+	s.MoveRecord(&o.RecordedIn, 0, keyRecordSize(o))
+	s.chargeKey(o.Queue, -o.Cost())
+}
+
+// DropOldKeys forgets the keys whose time is over.
+func (s *Table) DropOldKeys(now int64) {
+	for o := s.keys.NextToExpire(); o != nil && o.Until <= now; o = s.keys.NextToExpire() {
+		s.keys.Release(o)
+		o.Until = 0
+		if s.index.Find(&o.ID) == 0 {
+			s.DropKey(o)
+		}
+	}
+}
+
+// keyRecordSize is what LiveBytes counts for the record.
+func keyRecordSize(o *unique.Key) int64 { return int64(record.KeyFixed + len(o.Queue) + len(o.Text)) }
+
+// journalKey writes the record of a key.
+func (s *Table) journalKey(o *unique.Key, fx *model.Effects) {
+	if s.segment == 0 {
+		return
+	}
+	s.moveKeyRecord(o)
+	fx.Journal.Buf = record.AppendKey(fx.Journal.Buf, &o.ID, o.Queue, o.Text, s.AOFTime(o.Added), s.AOFTime(o.Until))
+	fx.Journal.End()
+}
+
+// moveKeyRecord notes that the record of a key is in the present segment.
+func (s *Table) moveKeyRecord(o *unique.Key) {
+	s.MoveRecord(&o.RecordedIn, s.segment, keyRecordSize(o))
+	s.keys.Recorded(o)
+}
+
+// rewriteKeys writes the records of keys again that are in segments before below, as long as they fit.
+func (s *Table) rewriteKeys(below uint32, fits func(int64) bool, fx *model.Effects) (done bool) {
+	for {
+		o := s.keys.OldestRecord()
+		if o == nil || o.RecordedIn >= below {
+			return true
+		}
+		if !fits(keyRecordSize(o)) {
+			return false
+		}
+		s.journalKey(o, fx)
+	}
+}
+
+// replayKey reads the record of a key. Its job may come later in the AOF.
+func (s *Table) replayKey(r *record.Record) {
+	o := s.keys.Of(r.ID)
+	if r.Key == "" {
+		if o != nil {
+			s.DropKey(o)
+		}
+		return
+	}
+	if o == nil {
+		o = s.addKey(&r.ID, unique.Name{Queue: string(r.Queue), Text: r.Key})
+	}
+	o.Added, o.Until = r.Time, r.Until
+	s.moveKeyRecord(o)
+}
+
+// settleKeys finds out which jobs with keys are gone, after the AOF was read.
+func (s *Table) settleKeys(now int64) {
+	s.keysOldUntil = now + KeyStartWait
+	for _, o := range s.keys.All {
+		o.Until, o.Added = s.NodeTime(o.Until), s.NodeTime(o.Added)
+		if !s.Lives(&o.ID) {
+			o.MarkEnded(unique.MaxKeepers) // the AOF does not say how the job went, nor how many copies it had
+			s.EndKey(&o.ID, s.index.Find(&o.ID) == 0)
+		}
+	}
+	s.DropOldKeys(now)
+}
+
+// Keys returns the keys of unique jobs. Add and remove keys only through the Table, which accounts for them.
+func (s *Table) Keys() *unique.Table { return s.keys }
+
+// MayBeDone reports whether the job that has a key may be done, and the nodes that know were not asked. That is so for
+// a moment after a start. If a new job were refused then, its work would be lost.
+func (s *Table) MayBeDone(now int64, asked nodeset.Set) bool {
+	return now < s.keysOldUntil && !s.View().Known.In(asked)
+}
+
+// KeepKey adds the key of a job that has ended at another node. The key stays taken until a time.
+func (s *Table) KeepKey(id *jobid.ID, name unique.Name, added, until int64, fx *model.Effects) *unique.Key {
+	o := s.addKey(id, name)
+	o.Added, o.Until, o.Over = added, until, true
+	s.keys.Keep(o)
+	s.journalKey(o, fx)
+	return o
+}

@@ -1,0 +1,88 @@
+package table
+
+import "maps"
+
+// QueueMemory is the part of Used that belongs to a queue, in bytes. Tokens and the indexes of groups and tubes belong to none.
+type QueueMemory struct {
+	Name     string
+	Jobs     int64 // in all states and including copies, with their attributes, failures and unique keys
+	Finished int64 // jobs that KEEP keeps; they are evicted before a new job is refused
+}
+
+// Total returns the sum of the parts.
+func (m QueueMemory) Total() int64 { return m.Jobs + m.Finished }
+
+// queueAccounts has the memory of each queue. Keys and finished jobs can outlive their queue, and with it its number.
+type queueAccounts struct {
+	jobs           []int64 // by the number of the queue
+	keys, finished bytesByName
+}
+
+func newQueueAccounts(queues int) queueAccounts {
+	return queueAccounts{make([]int64, queues), bytesByName{}, bytesByName{}}
+}
+
+// bytesByName has no entries with 0.
+type bytesByName map[string]int64
+
+func (b bytesByName) add(queue string, bytes int64) {
+	if sum := b[queue] + bytes; sum != 0 {
+		b[queue] = sum
+	} else {
+		delete(b, queue)
+	}
+}
+
+// AddQueueNumber makes the next number of a queue usable for jobs.
+func (s *Table) AddQueueNumber() { s.byQueue.jobs = append(s.byQueue.jobs, 0) }
+
+// charge adds bytes to Used and to the queue of a job. Negative bytes are freed.
+func (s *Table) charge(j *Slot, bytes int64) {
+	s.used += bytes
+	s.byQueue.jobs[j.queue] += bytes
+}
+
+// chargeKey is like charge, for a unique key.
+func (s *Table) chargeKey(queue string, bytes int64) {
+	s.account(&s.usage.Keys, bytes)
+	s.byQueue.keys.add(queue, bytes)
+	s.touchQueue(queue)
+}
+
+// chargeFinished is like charge, for a finished job.
+func (s *Table) chargeFinished(queue string, bytes int64) {
+	s.account(&s.usage.Finished, bytes)
+	s.byQueue.finished.add(queue, bytes)
+	s.touchQueue(queue)
+}
+
+// MemoryOf returns the memory of the queue with this number and name.
+func (s *Table) MemoryOf(num uint32, name string) QueueMemory {
+	return QueueMemory{name, s.byQueue.jobs[num] + s.byQueue.keys[name], s.byQueue.finished[name]}
+}
+
+// MemoryOfDropped returns the memory that remains of a queue that does not exist. The result has no name.
+func (s *Table) MemoryOfDropped(name []byte) QueueMemory {
+	return QueueMemory{Jobs: s.byQueue.keys[string(name)], Finished: s.byQueue.finished[string(name)]}
+}
+
+// verifyQueueAccounts compares the accounts with a recount, which has the jobs already.
+func (s *Table) verifyQueueAccounts(sum queueAccounts) error {
+	for num, bytes := range sum.jobs {
+		if bytes != s.byQueue.jobs[num] {
+			return Broken("the jobs of queue %d use %d bytes, %d are accounted", num, bytes, s.byQueue.jobs[num])
+		}
+	}
+	for _, o := range s.keys.All {
+		sum.keys.add(o.Queue, o.Cost())
+	}
+	for _, f := range s.finished.Places() {
+		if f != nil {
+			sum.finished.add(f.Job.Queue, f.Cost())
+		}
+	}
+	if !maps.Equal(sum.keys, s.byQueue.keys) || !maps.Equal(sum.finished, s.byQueue.finished) {
+		return Broken("keys and finished jobs use %v and %v, accounted are %v and %v", sum.keys, sum.finished, s.byQueue.keys, s.byQueue.finished)
+	}
+	return nil
+}

@@ -1,0 +1,256 @@
+package table
+
+import (
+	"bytes"
+	"encoding/binary"
+
+	"github.com/disqo/disqo/store/finished"
+	"github.com/disqo/disqo/store/internal/arena"
+	"github.com/disqo/disqo/store/internal/index"
+	"github.com/disqo/disqo/store/internal/tree"
+	"github.com/disqo/disqo/store/jobid"
+	"github.com/disqo/disqo/store/model"
+	"github.com/disqo/disqo/store/nodeset"
+	"github.com/disqo/disqo/store/settings"
+	"github.com/disqo/disqo/store/unique"
+	"github.com/disqo/disqo/store/wire"
+)
+
+// Table is the lowest layer of a Shard. It has the jobs in memory, and accounts for their records in the AOF. It knows
+// queues only as numbers, and sends no messages.
+type Table struct {
+	slots
+	limits          model.Limits
+	queueName       func(num uint32) string
+	touchQueue      func(name string)
+	index           *index.Index
+	arena           arena.Arena
+	wheel           wheel
+	evictable       tree.Of[uint32] // jobs that will never be delivered again, oldest first
+	clusterAhead    int64           // see SetClusterAhead
+	imported        int             // jobs that an import has added; see head_starts.go
+	lastCtime       int64
+	lastChange      int64 // of any history by this node
+	newest          int64 // the latest creation time of jobs that came from other nodes
+	used            int64 // bytes, see Used
+	usage           Usage // the parts of used, without Jobs
+	byQueue         queueAccounts
+	pressure        Pressure
+	shown           model.Job       // the view that JobView returns,
+	shownAttributes wire.Attributes // and its attributes
+	seed            uint64          // of Random
+	wide            map[uint32]wide
+	informed        map[uint32]nodeset.Set // holders that know of the latest death or return, for each job whose holders are being told
+	untold          map[uint32][]formerID  // for each moved job, the nodes that were not sent MOVED; each is in one entry
+	withheld        map[jobid.ID]struct{}  // removals that other nodes must not hear of yet
+
+	since     uint32   // the first segment of the AOF
+	segment   uint32   // the segment that changes are recorded to; 0: none
+	liveBytes tally    // bytes of records that are still needed, by segment
+	loading   bool     // from the first Replay to the end of Settle: queued jobs are not in their queue's order yet
+	olderPut  jobid.ID // the job of the latest put that Replay has read, if that named no kind
+	shift     int64    // ms by which this node's clock is ahead of the AOF's
+
+	// keepsPositions says that shift does not apply to the creation time of a job. That is its position in its list or group, which
+	// must be the same at all holders.
+	keepsPositions  bool
+	newestUnshifted int64 // the latest creation time that was loaded without the shift
+
+	clock recordedClock
+
+	settings    settings.Table           // what is valid for all nodes
+	rewritten   settings.Cursor          // how far RewriteTable is with it
+	timedPauses tree.Of[*settings.Queue] // its pauses that end by themselves, the next one first; nil: there are none
+
+	tokens map[jobid.ID]jobToken // of jobs that were delivered with one
+	ties   map[jobid.ID]wire.Tie // of some of these
+	keys   *unique.Table         // of jobs that were added with one
+
+	keysOldUntil int64 // until then, jobs from the AOF may be done without this node knowing; see MayBeDone
+
+	finished *finished.Table // nil while there are none
+
+	view *model.View // what is known of the other nodes
+
+	rejoinedAt int64 // when the other nodes have had time to link to this one, after its start or a freeze
+
+	defrag        defrag
+	stall         stall
+	expiredLeases Deliveries
+	observer      model.Observer // nil outside the simulator
+}
+
+// Init empties the table. Its time starts at now, in milliseconds.
+// queueName returns the name of a queue that has jobs, for their records and views. touchQueue is called when the memory of a
+// queue's keys or finished jobs changes.
+func (s *Table) Init(now int64, queueName func(num uint32) string, touchQueue func(name string)) {
+	s.queueName, s.touchQueue, s.withheld = queueName, touchQueue, nil
+	s.byQueue = newQueueAccounts(0)
+	s.slots, s.arena = slots{}, arena.Arena{}
+	s.index = index.New(func(h uint32) *jobid.ID { return &s.Slot(h).id })
+	s.wheel = wheel{slots: &s.slots, cur: now}
+	s.evictable = s.NewOrder()
+	s.finished, s.usage.Queues, s.usage.Keys, s.usage.Finished = nil, 0, 0, 0
+	s.used = s.usage.Total() // the other parts stay
+	s.liveBytes, s.loading = tally{}, false
+	s.informed, s.wide, s.tokens = map[uint32]nodeset.Set{}, nil, map[jobid.ID]jobToken{}
+	s.ties = map[jobid.ID]wire.Tie{}
+	s.untold = map[uint32][]formerID{}
+	s.keys, s.keysOldUntil = unique.NewTable(), 0
+}
+
+// JobCost is what Used counts for a job beside its body, in bytes. The index is five eighths full on average, and a block of
+// a line three quarters.
+const JobCost = slotSize + 13 + 6
+
+// delayBytes is the size of a DELAY in the arena.
+const delayBytes = 4
+
+// chunk returns the bytes that a job needs in the arena.
+func (j *Slot) chunk() int {
+	if j.flags&flagDelay != 0 {
+		return int(j.bodyLen) + delayBytes
+	}
+	return int(j.bodyLen)
+}
+
+// Expect says that a job will be named soon. If this is said of several jobs first, it is faster to find them.
+func (s *Table) Expect(id *jobid.ID) { s.index.Expect(id) }
+
+// Full reports whether the shard cannot address another job.
+func (s *Table) Full() bool { return s.arena.Full() || s.HandleLimit() > bucketTag-SlabSlots }
+
+// keepBody copies the delay and the body of a job into the arena.
+func (s *Table) keepBody(j *Slot, delay uint32, body []byte) {
+	var mem []byte
+	j.body, mem = s.arena.Alloc(j.chunk())
+	if delay > 0 {
+		binary.LittleEndian.PutUint32(mem, delay)
+		mem = mem[delayBytes:]
+	}
+	copy(mem, body)
+}
+
+// Walk calls visit for the jobs at up to n positions from pos on. visit may remove the job. It returns the position to
+// continue from, -1 at the end.
+func (s *Table) Walk(pos int64, n int, visit func(h uint32)) int64 {
+	for ; n > 0 && pos < int64(s.HandleLimit())-1; n-- {
+		if s.slots.slabs[pos/SlabSlots] == nil {
+			pos = (pos/SlabSlots + 1) * SlabSlots
+			continue
+		}
+		pos++
+		if h := uint32(pos); s.InUse(h) {
+			visit(h)
+		}
+	}
+	if pos < int64(s.HandleLimit())-1 {
+		return pos
+	}
+	return -1
+}
+
+// Jitter returns a random time from -MaxJitter to MaxJitter, in milliseconds. It keeps nodes from acting all at once.
+func (s *Table) Jitter() int64 { return int64(s.Random()%(2*MaxJitter)) - MaxJitter }
+
+// MaxJitter bounds Jitter, in milliseconds.
+const MaxJitter = 250
+
+// Random returns the next of a sequence of random numbers: SplitMix64 (Steele, Lea and Flood, OOPSLA 2014).
+func (s *Table) Random() uint64 {
+	s.seed += 0x9e3779b97f4a7c15
+	return Mix(s.seed)
+}
+
+// Mix returns a number that depends on all bits of z.
+func Mix(z uint64) uint64 {
+	z = (z ^ z>>30) * 0xbf58476d1ce4e5b9
+	z = (z ^ z>>27) * 0x94d049bb133111eb
+	return z ^ z>>31
+}
+
+// AnyOf returns a random member of a set that is not empty.
+func (s *Table) AnyOf(set nodeset.Set) uint16 { return set.At(int(s.Random() % uint64(set.Len()))) }
+
+// sender implements wire.Sender.
+type sender struct{ of *Table }
+
+// Sender returns what package wire needs to encode a message about the jobs of the table.
+func (s *Table) Sender() wire.Sender { return sender{s} }
+
+func (s sender) Nodes() nodeset.Index { return s.of.limits.Nodes }
+
+func (s sender) Token(id jobid.ID) int64 { return s.of.tokens[id].value }
+
+// BodyOf returns the body of a job.
+func (s *Table) BodyOf(j *Slot) []byte {
+	return s.arena.Get(j.body, j.chunk())[j.chunk()-int(j.bodyLen):]
+}
+
+// delayOf returns the DELAY of a job, in seconds.
+func (s *Table) delayOf(j *Slot) uint32 {
+	if j.flags&flagDelay == 0 {
+		return 0
+	}
+	return binary.LittleEndian.Uint32(s.arena.Get(j.body, j.chunk()))
+}
+
+// Successor returns the id that a job got when it was moved. ok is false if it was not, or is forgotten.
+func (s *Table) Successor(id *jobid.ID) (next jobid.ID, ok bool) {
+	h := s.index.Find(id)
+	if h == 0 || s.Slot(h).state != StateAcked || s.Slot(h).bodyLen == 0 {
+		return next, false
+	}
+	return jobid.ID(s.BodyOf(s.Slot(h))), true
+}
+
+// Redirect replaces the successor of a job by a later one, so that nobody has to follow the same moves again.
+func (s *Table) Redirect(id, latest *jobid.ID) {
+	if _, ok := s.Successor(id); ok {
+		copy(s.BodyOf(s.Slot(s.index.Find(id))), latest[:])
+	}
+}
+
+// Before orders jobs by creation time, then by id.
+func (s *Table) Before(a, b uint32) bool {
+	x, y := s.Slot(a), s.Slot(b)
+	if x.ctime != y.ctime {
+		return x.ctime < y.ctime
+	}
+	return bytes.Compare(x.id[:], y.id[:]) < 0
+}
+
+// NewOrder returns an empty set of handles in the order of Before.
+func (s *Table) NewOrder() tree.Of[uint32] {
+	return tree.New(s.Before)
+}
+
+// Observe gives the shard an observer.
+func (s *Table) Observe(o model.Observer) { s.observer = o }
+
+// Configure prepares a zero Table. Call it once, before Init.
+func (s *Table) Configure(limits model.Limits) {
+	s.limits, s.since, s.view = limits, 1, &model.View{}
+	s.Seed(limits.Seed)
+}
+
+// Seed restarts the sequence of Random.
+func (s *Table) Seed(seed uint64) { s.seed = seed }
+
+// Limits returns the bounds of the shard.
+func (s *Table) Limits() *model.Limits { return &s.limits }
+
+// Observer returns what Observe has set. It is nil outside the simulator.
+func (s *Table) Observer() model.Observer { return s.observer }
+
+// View returns what is known of the other nodes.
+func (s *Table) View() *model.View { return s.view }
+
+// UseView replaces the View. The layers above must react to the difference first.
+func (s *Table) UseView(v *model.View) { s.view = v }
+
+// RejoinUntil gives the other nodes time to link to this one, after its start or a freeze.
+func (s *Table) RejoinUntil(at int64) { s.rejoinedAt = at }
+
+// IsRejoining reports whether the time of RejoinUntil is still running.
+func (s *Table) IsRejoining(now int64) bool { return now < s.rejoinedAt }

@@ -1,0 +1,158 @@
+package table
+
+import (
+	"github.com/disqo/disqo/store/jobid"
+	"github.com/disqo/disqo/store/model"
+	"github.com/disqo/disqo/store/planted"
+	"github.com/disqo/disqo/store/record"
+	"github.com/disqo/disqo/store/wire"
+)
+
+// A token says which delivery of a job a consumer has got. It is the cluster's time of the delivery in milliseconds, or one more
+// than the latest token that the node knows. So it grows with each delivery, at whatever node. A consumer that was frozen
+// comes back with an old one, and changes nothing.
+//
+// Only jobs that were delivered with a token have one. Messages about such a job carry it, and a node that delivers the
+// job tells the other holders.
+
+// jobToken is the latest token of a job.
+type jobToken struct {
+	value      int64
+	recordedIn uint32 // the AOF segment with its record, or a later one; 0: none
+}
+
+// tokenCost is what Used counts for a token, in bytes.
+const tokenCost = 64
+
+// NewToken returns the token of a delivery that begins now. It returns 0 if the consumer wants none, and no earlier
+// delivery had one.
+func (s *Table) NewToken(now int64, id *jobid.ID, how *model.FetchOptions, fx *model.Effects) int64 {
+	latest, has := s.tokens[*id]
+	if !has && !how.Token {
+		return 0
+	}
+	value := max(s.ToClusterTime(now), latest.value+1)
+	if has && planted.Is(planted.SameToken) {
+		value = latest.value
+	}
+	var tie wire.Tie
+	if how.Tie != nil && !id.AtMostOnce() {
+		tie = *how.Tie
+	}
+	s.SetToken(id, value, tie, fx)
+	return value
+}
+
+// SetToken notes a token of a job and its tie, unless a later token is known.
+func (s *Table) SetToken(id *jobid.ID, value int64, tie wire.Tie, fx *model.Effects) {
+	isLater := s.raiseToken(id, value)
+	isTied := s.mergeTie(id, value, tie)
+	if isLater || isTied {
+		s.journalToken(id, fx)
+	}
+}
+
+// raiseToken makes a token the latest one of a job, and returns false if it is not later than the known one.
+func (s *Table) raiseToken(id *jobid.ID, value int64) bool {
+	t, has := s.tokens[*id]
+	if value <= t.value {
+		return false
+	}
+	if has {
+		s.DropTie(id)
+	} else {
+		s.used += tokenCost
+	}
+	t.value = value
+	s.tokens[*id] = t
+	return true
+}
+
+// DropToken forgets the token of a job.
+func (s *Table) DropToken(id *jobid.ID) {
+	if len(s.tokens) == 0 {
+		return
+	}
+	if t, has := s.tokens[*id]; has {
+		s.DropTie(id)
+		s.MoveRecord(&t.recordedIn, 0, int64(record.TokenSize))
+		delete(s.tokens, *id)
+		s.used -= tokenCost
+	}
+}
+
+// Outdated reports whether this node knows of a later delivery of a job than that with the token.
+func (s *Table) Outdated(id *jobid.ID, value int64) bool {
+	return s.tokens[*id].value > value && !planted.Is(planted.OldToken)
+}
+
+// HasDelivery reports whether a consumer still has the job of a delivery.
+func (s *Table) HasDelivery(id *jobid.ID, token int64) bool {
+	h := s.index.Find(id)
+	if h == 0 || s.tokens[*id].value != token {
+		return false
+	}
+	j := s.Slot(h)
+	unannounced := j.state.In(1<<CopyQueued|1<<CopyDelayed|1<<StateLocating) && s.Copies(h).location == LocationUnknown
+	return j.state.InCluster() == model.Active || unannounced
+}
+
+// journalToken writes the records of a token and its tie.
+func (s *Table) journalToken(id *jobid.ID, fx *model.Effects) {
+	if s.segment == 0 {
+		return
+	}
+	t := s.tokens[*id]
+	s.MoveRecord(&t.recordedIn, s.segment, s.tokenRecordSize(id))
+	s.tokens[*id] = t
+	fx.Journal.Buf = record.AppendToken(fx.Journal.Buf, id, t.value)
+	fx.Journal.End()
+	if tie := s.TieOf(id); tie != (wire.Tie{}) {
+		fx.Journal.Buf = record.AppendTie(fx.Journal.Buf, id, t.value, tie)
+		fx.Journal.End()
+	}
+}
+
+// rewriteToken writes the record of a job's token again if it is in a segment before below. It returns false if the
+// record does not fit.
+func (s *Table) rewriteToken(h, below uint32, fits func(int64) bool, fx *model.Effects) bool {
+	if len(s.tokens) == 0 || !s.InUse(h) {
+		return true
+	}
+	id := &s.Slot(h).id
+	if t, has := s.tokens[*id]; !has || t.recordedIn >= below {
+		return true
+	}
+	if !fits(s.tokenRecordSize(id)) {
+		return false
+	}
+	s.journalToken(id, fx)
+	return true
+}
+
+// replayToken reads the record of a token. Its job may come later in the AOF.
+func (s *Table) replayToken(id *jobid.ID, value int64) {
+	t, has := s.tokens[*id]
+	if !has {
+		s.used += tokenCost
+	}
+	s.DropTie(id) // if the token has one, that follows
+	t.value = max(t.value, value)
+	s.MoveRecord(&t.recordedIn, s.segment, int64(record.TokenSize))
+	s.tokens[*id] = t
+}
+
+// settleTokens drops the tokens of jobs that are gone, after the AOF was read.
+func (s *Table) settleTokens() {
+	for id := range s.tokens {
+		if !s.Lives(&id) {
+			s.DropToken(&id)
+		}
+	}
+}
+
+// TokenOf returns the latest token of a job, or 0.
+func (s *Table) TokenOf(id jobid.ID) int64 { return s.tokens[id].value }
+
+// HasTokens reports whether any job has a token.
+func (s *Table) HasTokens() bool { return len(s.tokens) > 0 }

@@ -1,0 +1,294 @@
+package table
+
+import (
+	"fmt"
+
+	"github.com/disqo/disqo/store/internal/arena"
+	"github.com/disqo/disqo/store/jobid"
+	"github.com/disqo/disqo/store/model"
+	"github.com/disqo/disqo/store/nodeset"
+	"github.com/disqo/disqo/store/planted"
+)
+
+// This file has the states of a job, and every way between them. No other file assigns Slot.state or Slot.qtime.
+//
+// The timer and the counts of a job depend on both. So call these functions within queues.Registry.Reschedule, or before the job is registered.
+
+// JobState is what a job is doing, and whether it does so at this node. Replies and the AOF have the coarser State.
+type JobState uint8
+
+// The states at the owner. Each comment ends with the meaning of Slot.Due.
+const (
+	StateWaitRepl   JobState = iota // it waits for its copies; the end of its DELAY, or 0
+	StateDelayed                    // it has yet to enter its queue; when it does
+	StateQueued                     // it waits for a consumer; RETRY after it was queued
+	StateLeased                     // a consumer has it; the end of the lease
+	StateBackingOff                 // it waits after a delivery; when it is queued again
+	StateSetAside                   // DEQUEUE or a pause keeps it from its queue; when it returns, or 0 for never
+	StateSpent                      // it is at-most-once, and may have been delivered; 0
+	StateLocating                   // it was queued here before a start or freeze, and may have been taken over; the retry clock
+	StateDead                       // alike at all holders; 0
+	StateAcked                      // alike at all holders, and kept until they all know; 0
+)
+
+// AtOwner marks the state of a copy. The rest of the value is the state at the owner, as far as this node knows.
+const AtOwner JobState = 1 << 4
+
+// The states of a copy. Its Slot.Due is the retry clock: when this node queues the job unless another holder claims it.
+const (
+	CopyDelayed    = AtOwner | StateDelayed
+	CopyQueued     = AtOwner | StateQueued
+	CopyLeased     = AtOwner | StateLeased
+	CopyBackingOff = AtOwner | StateBackingOff
+
+	// An at-most-once job has a copy only while it changes its owner. That has no retry clock.
+	CopyInTransit = AtOwner | StateSetAside
+	CopySpent     = AtOwner | StateSpent
+)
+
+// StateSet has a bit for each JobState.
+type StateSet uint32
+
+// Sets of states, for JobState.In.
+const (
+	CopyStates      StateSet = 1<<CopyDelayed | 1<<CopyQueued | 1<<CopyLeased | 1<<CopyBackingOff
+	MovedStates     StateSet = 1<<CopyInTransit | 1<<CopySpent
+	spentStates     StateSet = 1<<StateSpent | MovedStates         // this node must not deliver the job
+	BusyStates      StateSet = 1<<StateLeased | 1<<StateBackingOff // announced as LEASED
+	standbyStates   StateSet = 1<<StateSetAside | 1<<StateLocating | CopyStates
+	returningStates StateSet = 1<<StateDelayed | BusyStates | standbyStates // the job may enter its queue here
+	activeStates    StateSet = returningStates | spentStates                // replies call them Active
+)
+
+// transitions has the name of each state, and the states from which a job can enter it. A job begins in StateDelayed, as a copy, or
+// in the state that the AOF has. Builds with the tag invariants check each transition.
+var transitions = map[JobState]struct {
+	name string
+	from StateSet
+}{
+	StateWaitRepl:   {"waiting for copies", 1 << StateDelayed},                                      // BecomeWaitRepl
+	StateDelayed:    {"delayed", 1<<StateWaitRepl | returningStates},                                // BecomeDelayed, TakeOverDelay
+	StateQueued:     {"queued", 1<<StateWaitRepl | returningStates},                                 // BecomeQueued
+	StateLeased:     {"leased", 1<<StateQueued | returningStates},                                   // BecomeDelivered, becomeLeased
+	StateBackingOff: {"backing off", returningStates},                                               // BecomeBackingOff
+	StateSetAside:   {"set aside", 1<<StateWaitRepl | 1<<StateQueued | 1<<StateDead | activeStates}, // BecomeSetAside, BecomeUnspent, BecomeIdle
+	StateSpent:      {"spent", 1<<StateQueued | activeStates},                                       // BecomeDelivered, BecomeSpent
+	StateLocating:   {"locating", 1 << StateSetAside},                                               // BecomeLocating
+	StateDead:       {"dead", 1<<StateDead | returningStates},                                       // BecomeDead
+	StateAcked:      {"acknowledged", 1<<StateWaitRepl | 1<<StateDead | activeStates},               // BecomeAcked
+
+	CopyDelayed:    {"delayed at its owner", 1<<CopyQueued | 1<<StateDelayed},         // BecomeCopy
+	CopyQueued:     {"queued at its owner", 1<<StateDead | returningStates},           // BecomeCopy, BecomeUnplaced, BecomeIdle
+	CopyLeased:     {"leased at its owner", returningStates},                          // BecomeCopy
+	CopyBackingOff: {"backing off at its owner", returningStates},                     // BecomeCopy
+	CopyInTransit:  {"in transit", 1<<StateSetAside | 1<<CopyDelayed | 1<<CopyQueued}, // BecomeMoved
+	CopySpent:      {"spent at its owner", 1<<CopyLeased | 1<<CopyBackingOff},         // BecomeMoved
+}
+
+// String returns the name of a state for error messages.
+func (st JobState) String() string { return transitions[st].name }
+
+// In reports whether a state is in a set.
+func (st JobState) In(set StateSet) bool { return set>>(st&31)&1 != 0 }
+
+// begin gives a job the state with which it enters the table, or which a record has.
+func (j *Slot) begin(st JobState, at int64) { j.state, j.qtime = st, at }
+
+// enter is the last step of each transition.
+func (j *Slot) enter(st JobState, at int64) {
+	if checksTransitions && !j.state.In(transitions[st].from) {
+		panic(fmt.Sprintf("job %s is %v, and cannot become %v", j.id, j.state, st))
+	}
+	j.state, j.qtime = st, at
+}
+
+// Retime gives a job another time in the same state.
+func (j *Slot) Retime(at int64) { j.qtime = at }
+
+// Prolong makes a job stay in its state until a time at least.
+func (j *Slot) Prolong(until int64) { j.qtime = max(j.qtime, until) }
+
+// Backdate notes that a queued job has waited since a time, if that is earlier than this node thought.
+func (j *Slot) Backdate(queuedAt int64) {
+	if j.retry > 0 {
+		j.qtime = min(j.qtime, queuedAt+j.RetryMillis())
+	}
+}
+
+// BecomeWaitRepl keeps a new job from consumers until it has its copies. Its DELAY runs meanwhile.
+func (j *Slot) BecomeWaitRepl() { j.enter(StateWaitRepl, j.qtime) }
+
+// BecomeDelayed lets a job that has its copies wait for the rest of its DELAY.
+func (j *Slot) BecomeDelayed() { j.enter(StateDelayed, j.qtime) }
+
+// TakeOverDelay makes this node the owner of a delayed job that another one has left to it.
+func (s *Table) TakeOverDelay(h uint32, until int64) {
+	s.Slot(h).enter(StateDelayed, until)
+	if c := s.Copies(h); c != nil {
+		c.ForgetLocation()
+		c.node, c.asked, c.flags = nodeset.Self, AskNever, c.flags&^FlagUnlocated
+	}
+}
+
+// BecomeQueued makes this node the owner of a job that waits for a consumer. The caller adds it to the order of its queue.
+func (s *Table) BecomeQueued(now int64, h uint32, j *Slot) {
+	if a := s.Attributes(h); a != nil {
+		a.flags &^= attrDelivered
+	}
+	at := int64(0)
+	if j.retry > 0 {
+		at = now + j.RetryMillis()
+	}
+	j.enter(StateQueued, at)
+	s.Copies(h).SetOwn(LocationQueued)
+}
+
+// BecomeDelivered gives a queued job to a consumer.
+func (s *Table) BecomeDelivered(now int64, h uint32, j *Slot) {
+	j.flags |= flagDelivered
+	j.flags += 1 << seqShift
+	if j.retry > 0 {
+		j.enter(StateLeased, now+j.RetryMillis())
+	} else {
+		s.BecomeSpent(h, j)
+	}
+	if c := s.Copies(h); c != nil {
+		c.ownLease()
+		c.flags |= FlagLeaseIntact
+	}
+}
+
+// becomeLeased makes this node the owner of a lease, whichever node has delivered the job.
+func (s *Table) becomeLeased(h uint32, until int64) {
+	j := s.Slot(h)
+	j.flags |= flagDelivered
+	j.enter(StateLeased, until)
+	s.Copies(h).ownLease()
+}
+
+// BecomeBackingOff makes this node the owner of a job that waits after a delivery. The job must have attributes.
+func (s *Table) BecomeBackingOff(h uint32, until int64, restsGroup bool) {
+	s.Slot(h).enter(StateBackingOff, until)
+	s.Attributes(h).SetRestsGroup(restsGroup)
+	s.Copies(h).ownLease()
+}
+
+// BecomeBusy makes this node the owner of a job's back-off if it has one, and otherwise of a lease.
+func (s *Table) BecomeBusy(h uint32, until int64) {
+	if s.Slot(h).BacksOff() && !planted.Is(planted.UncountedBackoff) {
+		s.BecomeBackingOff(h, until, s.Attributes(h).RestsGroup())
+	} else {
+		s.becomeLeased(h, until)
+	}
+}
+
+// BecomeSetAside keeps a job out of its queue until a time. Each job that leaves its queue without a delivery passes through this state.
+func (j *Slot) BecomeSetAside(until int64) { j.enter(StateSetAside, until) }
+
+// BecomeSpent makes sure that an at-most-once job is never queued again.
+func (s *Table) BecomeSpent(h uint32, j *Slot) {
+	j.flags |= flagDelivered
+	j.enter(StateSpent, 0)
+	s.evictable.Load(h)
+}
+
+// BecomeMoved notes that another node has an at-most-once job now, so this one must not deliver it.
+func (s *Table) BecomeMoved(now int64, h uint32) {
+	j, c, st := s.Slot(h), s.Copies(h), CopyInTransit
+	if j.MayBeLeased() {
+		st = CopySpent
+	}
+	j.flags |= flagDelivered
+	j.enter(st, 0)
+	s.evictable.Load(h)
+	c.flags &^= FlagDraining | FlagSpreading
+	c.actAt = now + MovedLasts
+}
+
+// BecomeUnspent undoes BecomeSpent or BecomeMoved, when it is certain that no consumer has got the job.
+func (s *Table) BecomeUnspent(h uint32, j *Slot) {
+	if j.state.In(MovedStates) {
+		s.Copies(h).actAt = 0
+	}
+	s.evictable.Delete(h)
+	j.flags &^= flagDelivered
+	j.BecomeSetAside(0)
+}
+
+// BecomeLocating keeps a job out of its queue until the other holders have said that they do not have it.
+func (s *Table) BecomeLocating(h uint32) {
+	j, c := s.Slot(h), s.Copies(h)
+	j.enter(StateLocating, j.qtime)
+	c.location, c.until = LocationUnknown, 0
+	c.flags |= FlagUnlocated | FlagUnclaimed
+}
+
+// BecomeCopy notes the state of a job at another node, and sets the retry clock.
+func (j *Slot) BecomeCopy(st JobState, retryAt int64) { j.enter(st, retryAt) }
+
+// BecomeUnplaced is for a job that was put back after its death, at whichever holder.
+func (s *Table) BecomeUnplaced(now int64, h uint32) {
+	j := s.Slot(h)
+	if j.retry == 0 {
+		j.BecomeSetAside(0)
+		return
+	}
+	at := min(now+j.RetryMillis()+s.Jitter()+AskOneBefore, model.MaxTime-1)
+	if c := s.Copies(h); c != nil {
+		j.BecomeCopy(CopyQueued, at)
+		c.ForgetLocation()
+	} else {
+		j.BecomeSetAside(at)
+	}
+}
+
+// BecomeIdle ends the lease or back-off of a job that cannot be queued now. The job keeps its owner and its time.
+func (s *Table) BecomeIdle(h uint32) {
+	j := s.Slot(h)
+	switch {
+	case j.state.In(BusyStates):
+		j.BecomeSetAside(j.qtime)
+	case j.state.In(CopyStates):
+		j.BecomeCopy(CopyQueued, j.qtime)
+	}
+	if c := s.Copies(h); c != nil {
+		c.ForgetLocation()
+	} else if j.retry > 0 {
+		j.flags &^= flagDelivered // or its record would be that of a leased job
+	}
+}
+
+// BecomeDead stops the deliveries of a job. Its generation must say that it is dead.
+func (s *Table) BecomeDead(h uint32) {
+	s.Slot(h).enter(StateDead, 0)
+	s.Attributes(h).flags &^= attrDelivered
+	if c := s.Copies(h); c != nil {
+		c.ForgetLocation()
+	}
+}
+
+// MovedLasts is after how many milliseconds a node forgets an at-most-once job that it has given away.
+const MovedLasts = 60_000
+
+// BecomeAcked ends a job, and drops its body, attributes and token. A successor that is not zero takes the place of the body.
+// The record of the job must be released.
+func (s *Table) BecomeAcked(h uint32, j *Slot, successor *jobid.ID) {
+	if j.IsSpent() {
+		s.evictable.Delete(h)
+	}
+	s.DropToken(&j.id)
+	s.EndKey(&j.id, false)
+	s.dropAttributes(h)
+	if s.encodedHeadStart(h) != 0 && !s.IsImported(h) {
+		s.dropHeadStart(h)
+	}
+	s.charge(j, -int64(arena.ChunkSize(j.chunk())))
+	s.arena.Release(j.body)
+	j.body, j.bodyLen, j.flags = 0, 0, j.flags&(flagDelivered|flagLeaderServes|flagEndless)
+	if !successor.IsZero() {
+		j.bodyLen = uint32(len(successor))
+		s.keepBody(j, 0, successor[:])
+		s.charge(j, int64(arena.ChunkSize(j.chunk())))
+	}
+	j.enter(StateAcked, 0)
+}

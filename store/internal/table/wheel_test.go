@@ -1,0 +1,68 @@
+package table
+
+import (
+	"fmt"
+	"math/rand/v2"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+)
+
+// The wheel fires each timer at its time and in order, as a sorted list would.
+func TestWheelAgainstModel(t *testing.T) {
+	t.Parallel()
+	for seed := range uint64(20) {
+		t.Run(fmt.Sprint("seed", seed), func(t *testing.T) {
+			t.Parallel()
+			rnd := rand.New(rand.NewPCG(seed, 5))
+			now := int64(1_700_000_000_000) + rnd.Int64N(1<<20)
+			var s slots
+			w := wheel{slots: &s, cur: now}
+			due := map[uint32]int64{}
+			add := func() {
+				h, j := s.alloc()
+				j.id[0], j.state = 1, StateQueued
+				j.etime = now + rnd.Int64N(1<<uint(1+rnd.IntN(40)))
+				due[h] = j.etime
+				w.start(h, w.slots.Slot(h))
+			}
+			for range 1_500 {
+				for range rnd.IntN(4) {
+					add()
+				}
+				if rnd.IntN(3) == 0 {
+					for h := range due {
+						w.stop(w.slots.Slot(h))
+						delete(due, h)
+						s.release(h)
+						break
+					}
+				}
+				now += rnd.Int64N(1 << uint(1+rnd.IntN(24)))
+				last := int64(0)
+				for {
+					more := w.advance(now, 1+rnd.IntN(5), func(h uint32) {
+						at, ok := due[h]
+						require.True(t, ok, "fired a stopped timer")
+						require.LessOrEqual(t, at, now, "fired too early")
+						require.GreaterOrEqual(t, w.cur, last)
+						last = w.cur
+						delete(due, h)
+						s.release(h)
+					})
+					if !more {
+						break
+					}
+				}
+				first, ok := w.next()
+				require.Equal(t, len(due) > 0, ok)
+				for _, at := range due {
+					if at <= now || first > at {
+						require.Greater(t, at, now, "a due timer did not fire")
+						require.LessOrEqual(t, first, at, "a timer is due before next")
+					}
+				}
+			}
+		})
+	}
+}

@@ -1,0 +1,36 @@
+package model
+
+import "github.com/disqo/disqo/store/nodeset"
+
+// Quota is a limit that the shards of a node share. Its methods are called under the lock of a shard.
+type Quota interface {
+	Take() bool // reports whether one more is allowed
+	Give()      // gives one back
+}
+
+// Limits bound a shard.
+type Limits struct {
+	Queues     Quota         // names of queues; nil: no limit
+	OrphanAcks Quota         // acknowledgements of unknown jobs; nil: no limit
+	Nodes      nodeset.Index // numbers the nodes; nil: there is only this one
+	Seed       uint64        // of random choices
+
+	Backlogged func(node uint16) bool // so much waits for the link to a node that no job should follow now; nil: never
+	Links      Links                  // nil: no link is ever busy
+
+	DefaultCopies func() int // of a job whose producer names no number; nil: it never grows
+	Voters        func() int // of how many nodes this one needs a majority; nil or 0: it needs none
+
+	Policy func() Policy // nil: the zero Policy
+
+	// NextPlace returns a creation time from least on that is later than all that it has returned to any shard. nil: there is one shard.
+	NextPlace func(least int64) int64
+}
+
+// Links says how busy the links to other nodes are. Its methods are called during changes.
+type Links interface {
+	// Room returns how many bytes of copies may follow now. If it is above 0, one copy of any size may.
+	Room(node uint16) int
+	// Lag returns how long the link takes to answer, in milliseconds, and whether there is a link.
+	Lag(node uint16) (ms int64, up bool)
+}

@@ -1,0 +1,34 @@
+package model
+
+import (
+	"github.com/disqo/disqo/store/jobkind"
+	"github.com/disqo/disqo/store/wire"
+)
+
+// Restored is what a job from an export has besides the options of a new one. Its attributes say whether it is dead.
+type Restored struct {
+	Kind    jobkind.Kind
+	Tail    Side  // of its list; 0: not known
+	Created int64 // nanoseconds of the cluster's time; 0: now
+	TTLLeft int64 // milliseconds; 0: the job never expires
+	Due     int64 // when it enters its queue, in milliseconds of this node's time; may have passed
+	Counts  wire.Counts
+	Failure *wire.Failure // may be nil
+	Exempt  bool          // its queue held it under the rules that it has now, so they do not refuse it
+}
+
+// Presence is what a node has of a job that is about to be restored. Of the answers of several nodes, the highest counts.
+// The values are part of the protocol between nodes.
+type Presence uint8
+
+// The values of Presence.
+const (
+	Absent    Presence = iota
+	Present            // the job, or a copy
+	Unsettled          // the job is just being added or removed; ask again later
+	HasResult          // a consumer has finished the job, and KEEP keeps it
+)
+
+// ImportHold is the length of the pause-tube with which an import stops deliveries until it can apply a saved PAUSE all, in seconds.
+// By this number, a repeated import tells it from the pauses of clients. Unlike theirs, it ends with any PAUSE.
+const ImportHold = 999_999_937

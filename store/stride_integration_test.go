@@ -1,5 +1,0 @@
-//go:build integration
-
-package store
-
-const stride = 1

@@ -1,9 +1,0 @@
-//go:build invariants
-
-package store
-
-// With the build tag invariants, slabs are small, so that many are freed.
-const slabSlots = 4
-
-// checksTransitions makes a transition panic that the table does not have.
-const checksTransitions = true
