@@ -7,8 +7,18 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/disqo/disqo/server/node/clock"
 	"github.com/disqo/disqo/server/session/output"
 )
+
+// newSteadySession returns a session whose commands always take the same instructions, because the node's timers sleep for good.
+// While their goroutine waits for a processor, each change would ring its alarm again, or take the slow path of a lock.
+func newSteadySession(b *testing.B, directives ...string) *client {
+	s := newSessionWithoutTimers(b, directives...)
+	s.do("PAUSE other in") // with a queue, RunDue plans the next upkeep, as in a busy broker
+	require.Equal(b, clock.UpkeepEvery, s.Node.RunDue())
+	return s
+}
 
 // newJobCycle returns a session, and functions that add, get and acknowledge a job of 128 bytes.
 func newJobCycle(on *client, queue string) (s *client, add, get, ack func()) {
@@ -29,11 +39,11 @@ func newJobCycle(on *client, queue string) (s *client, add, get, ack func()) {
 }
 
 // BenchmarkJobCycle adds, gets and acknowledges a job of 128 bytes in a session without a socket.
-func BenchmarkJobCycle(b *testing.B) { benchmarkJobCycle(b, newSession(b)) }
+func BenchmarkJobCycle(b *testing.B) { benchmarkJobCycle(b, newSteadySession(b)) }
 
 // BenchmarkTimedJobCycle does the same with an HTTP side, so that the session measures the time of each command.
 func BenchmarkTimedJobCycle(b *testing.B) {
-	s := newSession(b)
+	s := newSteadySession(b)
 	s.Commands.Timed = true
 	benchmarkJobCycle(b, s)
 }
@@ -45,7 +55,7 @@ func BenchmarkLoggedJobCycle(b *testing.B) { benchmarkLoggedJobCycle(b, "--appen
 func BenchmarkProductionJobCycle(b *testing.B) { benchmarkLoggedJobCycle(b, "--profile", "production") }
 
 func benchmarkLoggedJobCycle(b *testing.B, directives ...string) {
-	s := newSession(b, directives...)
+	s := newSteadySession(b, directives...)
 	require.Contains(b, s.do("INFO persistence"), "aof_state:on")
 	benchmarkJobCycle(b, s)
 }
@@ -62,7 +72,7 @@ func benchmarkJobCycle(b *testing.B, on *client) {
 
 // BenchmarkAddToBacklog adds jobs that nobody gets.
 func BenchmarkAddToBacklog(b *testing.B) {
-	_, add, _, _ := newJobCycle(newSession(b), "queue")
+	_, add, _, _ := newJobCycle(newSteadySession(b), "queue")
 	for b.Loop() {
 		add()
 	}
@@ -70,7 +80,7 @@ func BenchmarkAddToBacklog(b *testing.B) {
 
 // BenchmarkListCycle pushes an element of 128 bytes and pops it.
 func BenchmarkListCycle(b *testing.B) {
-	s := newSession(b).another()
+	s := newSteadySession(b).another()
 	push, pop := words("LPUSH list element"), words("RPOP list")
 	push[2] = make([]byte, 128)
 	b.ReportAllocs()
@@ -85,7 +95,7 @@ func BenchmarkListCycle(b *testing.B) {
 
 // BenchmarkSortedSetCycle adds a member of 128 bytes to a set of 10,000, and pops the one with the lowest score.
 func BenchmarkSortedSetCycle(b *testing.B) {
-	s := newSession(b).another()
+	s := newSteadySession(b).another()
 	add, pop := words("ZADD set 0 member"), words("ZPOPMIN set")
 	add[2], add[3] = nil, make([]byte, 128)
 	run := func(args [][]byte) {
@@ -115,7 +125,7 @@ func BenchmarkSortedSetCycle(b *testing.B) {
 func BenchmarkParallelJobCycles(b *testing.B) {
 	for _, shared := range []bool{false, true} {
 		b.Run(map[bool]string{false: "queues", true: "queue"}[shared], func(b *testing.B) {
-			on := newSession(b)
+			on := newSteadySession(b)
 			var sessions atomic.Int64
 			b.RunParallel(func(pb *testing.PB) {
 				queue := "queue"

@@ -33,6 +33,13 @@ type client struct {
 // newSession returns a session on a server that does not run.
 func newSession(t testing.TB, directives ...string) *client {
 	t.Helper()
+	s := newSessionWithoutTimers(t, directives...)
+	s.Node.Start()
+	return s
+}
+
+func newSessionWithoutTimers(t testing.TB, directives ...string) *client {
+	t.Helper()
 	set, err := config.Load(append([]string{"--bind", "127.0.0.1", "--port", "any", "--dir", t.TempDir()}, directives...))
 	require.NoError(t, err)
 	srv, err := server.New(server.Options{Config: set, Log: slog.New(slog.NewTextHandler(io.Discard, nil)), Embedded: true})
@@ -41,7 +48,6 @@ func newSession(t testing.TB, directives ...string) *client {
 		require.NoError(t, srv.Load(t.Context()))
 		srv.Loaded()
 	}
-	srv.Node.Start()
 	t.Cleanup(func() { require.NoError(t, srv.Close()) })
 	commands, err := command.New(nil)
 	require.NoError(t, err)
