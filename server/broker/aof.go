@@ -43,6 +43,7 @@ func (b *Broker) logOptions(cfg *config.Config) persistence.Options {
 		FS: b.logFS, Dir: cfg.AOFDir(), Policy: policy, SegmentSize: cfg.AOFSegmentSize,
 		RefuseTorn: !cfg.AOFLoadTruncated, QueueAll: cfg.AOFEnqueueJobsOnce, ReadOnce: !cfg.AppendOnly,
 		Peers:     len(b.Identity.Peers()) > 0 || len(cfg.Join) > 0,
+		Received:  b.Stats.NetInput.Total,
 		OnChanged: b.logChanged, OnRenewed: func() { b.logRenewed(cfg) },
 	}
 }

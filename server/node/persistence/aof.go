@@ -59,6 +59,9 @@ type Options struct {
 	Snapshot    bool       // Start only writes a snapshot: Leave ends it, Close deletes an incomplete one
 	ReadOnce    bool       // load the AOF but do not continue it; Policy has no effect
 
+	// Received returns the bytes that clients have sent so far, so that a rewrite also notices those that only read. It may be nil.
+	Received func() int64
+
 	// OnChanged is called when another program has changed the files, and OnRenewed when they were written again. If
 	// they are nil, the AOF fails instead.
 	OnChanged func(why error)

@@ -20,6 +20,7 @@ type compactor struct {
 	quitOnce   sync.Once
 	wg         sync.WaitGroup
 
+	pacer    pacer
 	thinning thinning
 	excess   map[uint32]int64 // by segment: bytes that rewrites have written beyond what the store counts as live
 	spilled  map[uint32]int64 // by segment: bytes that a rewrite has written to it, but that the store counts for the one before
@@ -49,6 +50,7 @@ func (c *compactor) init(a *AOF, j *generation, hasImage bool) {
 	c.aof, c.generation, c.hasImage, c.lastRewrite = a, j, hasImage, -1
 	c.quit, c.imageEnded = make(chan struct{}), make(chan struct{})
 	c.excess, c.spilled = map[uint32]int64{}, map[uint32]int64{}
+	c.pacer.load = c.clientLoad
 	if hasImage {
 		close(c.imageEnded)
 	}
@@ -88,6 +90,7 @@ func (c *compactor) ensureImage(done func(error)) bool {
 	if c.complete() {
 		return true
 	}
+	c.pacer.begin()
 	err := c.writeImage()
 	close(c.imageEnded)
 	done(err)
@@ -189,6 +192,7 @@ func (a *AOF) SetReclaim(percent int, minSize int64) {
 
 // compact does a requested rewrite, and then all that reclaim finds to do.
 func (c *compactor) compact() {
+	c.pacer.begin()
 	if done := c.takeRequest(); done != nil {
 		done(c.rewriteAll())
 	}
@@ -251,7 +255,7 @@ type fullDiskPass struct {
 // left, such as the unused ends of segments, and another pass would leave it again.
 func (c *compactor) isPassOver(oldest uint32, live int64) bool {
 	log := c.generation.Log
-	changes := int64(log.End()) - c.rewritten
+	changes := c.clientLoad().appended
 	if changes != c.pass.changes || live != c.pass.live {
 		c.pass = fullDiskPass{last: log.Head(), live: live, changes: changes}
 	}

@@ -9,6 +9,7 @@
 //	rewrite.go      how they are rewritten
 //	thin.go         drop the garbage behind a backlog
 //	draining.go     wait for a backlog that is about to end
+//	pacer.go        share one processor with the clients
 //	guard.go        notice that another program has changed the files
 //	time.go         the time in the AOF
 //	info.go         statistics

@@ -137,6 +137,7 @@ func (c *compactor) rewriteShard(sh *shards.Shard, below uint32) error {
 			c.spilled[next] = written
 		}
 		bytes = max(least, need)
+		c.pace(written)
 	}
 	return nil
 }

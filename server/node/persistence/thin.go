@@ -50,9 +50,17 @@ func (c *compactor) thin(segment uint32) {
 	if segment != t.next {
 		t.records = record.Thinning{}
 	}
-	knows := c.aof.knows
+	knows, read := c.aof.knows, 0
+	keep := func(rec []byte) bool {
+		read += len(rec)
+		if read >= rewriteBytes {
+			c.pace(int64(read / 2)) // thinning may free only half of what it reads
+			read = 0
+		}
+		return t.records.Keeps(rec, knows)
+	}
 	t.next = 0
-	if c.generation.Log.Thin(segment, func(rec []byte) bool { return t.records.Keeps(rec, knows) }) == nil {
+	if c.generation.Log.Thin(segment, keep) == nil {
 		t.next = segment + 1
 	}
 }
