@@ -206,7 +206,7 @@ func runKick(s *session.Session, args [][]byte) {
 	if count == 0 {
 		phase, count = store.Delayed, in.Delayed
 	}
-	done, err := s.Node.Queues.ChangeFirst(args[1], phase, int(min(uint64(count), numberIn(args[2]))), kicks[phase], &s.Logged)
+	done, err := s.Node.Queues.ChangeFirst(args[1], phase, int(min(uint64(count), numberIn(args[2]))), kicks[phase], s.AwaitHolders, &s.Logged)
 	if err != nil && done == 0 {
 		s.Fail(err)
 		return

@@ -1,6 +1,7 @@
 package node_test
 
 import (
+	"slices"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -19,6 +20,38 @@ func TestOptions(t *testing.T) {
 	} {
 		_, err := node.New(o)
 		require.ErrorContains(t, err, "node: ")
+	}
+}
+
+// wakeFunc is a consumer that runs a function when it has got its job.
+type wakeFunc struct {
+	*nodetest.Waiter
+	run func()
+}
+
+func (w wakeFunc) Wake() { w.run() }
+
+func TestShardsFireTheirTimersInTurns(t *testing.T) {
+	t.Parallel()
+	const backlog = 1000
+	for big, small := range map[string]string{"a": "b", "b": "a"} {
+		synctest.Test(t, func(t *testing.T) {
+			n := nodetest.NewNode(t, node.Options{})
+			require.NotSame(t, n.Shards.ByQueue([]byte(big)), n.Shards.ByQueue([]byte(small)))
+			for _, queue := range append(slices.Repeat([]string{big}, backlog), small) {
+				spec := nodetest.Spec(queue, "")
+				spec.Delay = 1
+				nodetest.Add(t, n, spec)
+			}
+			ahead := make(chan int, 1)
+			w := wakeFunc{nodetest.NewWaiter(), func() { ahead <- n.Shards.QueueLen([]byte(big)) }}
+			tk, err := n.Queues.Block([][]byte{[]byte(small)}, store.FetchOptions{}, w)
+			require.NoError(t, err)
+			require.Less(t, <-ahead, backlog)
+			n.Queues.Unblock(tk)
+			synctest.Wait()
+			require.Equal(t, backlog, n.Shards.QueueLen([]byte(big)))
+		})
 	}
 }
 

@@ -129,7 +129,7 @@ func (n *Node) Due() int64 {
 // It returns 0 with work left if schedules or the upkeep are due. So they, and a stop, get their turn however busy the
 // timers are.
 func (t *timers) runDue(n *Node, now int64) time.Duration {
-	for began := now; ; {
+	for began := n.Clock.Now(); ; {
 		t.alarm.Plan(clock.Never)
 		first := n.firstTimer()
 		if n.HasUpkeep() {
@@ -159,7 +159,8 @@ func (n *Node) firstTimer() int64 {
 	return first
 }
 
-// fireTimers runs the timers that end at now or before. It reports false if the AOF has no space for the changes.
+// fireTimers runs timers that end at now or before: one batch of each shard, so that a backlog holds up neither the other shards nor
+// the election. It reports false if the AOF has no space for the changes.
 func (n *Node) fireTimers(now int64) bool {
 	if n.Rounds.Due() <= now {
 		n.Rounds.Run()
@@ -168,12 +169,13 @@ func (n *Node) fireTimers(now int64) bool {
 		n.Leader.Work()
 	}
 	for _, sh := range n.Shards.All() {
-		for more := sh.NextTimer() <= now; more; {
-			err := n.Shards.Apply(sh, shards.ForJobs(tickBatch), &shards.AOFPos{},
-				func(s *store.Shard, now int64, fx *store.Effects) { more = s.Tick(now, tickBatch, fx) })
-			if err != nil {
-				return false
-			}
+		if sh.NextTimer() > now {
+			continue
+		}
+		err := n.Shards.Apply(sh, shards.ForJobs(tickBatch), &shards.AOFPos{},
+			func(s *store.Shard, now int64, fx *store.Effects) { s.Tick(now, tickBatch, fx) })
+		if err != nil {
+			return false
 		}
 	}
 	return true

@@ -140,6 +140,13 @@ func (s *Session) ReplyKicked(jobs int, reply func()) {
 	s.beginOwnerCall(&pendingOwnerCall{Call: s.Node.OwnerCalls.Barrier(s.wake), reply: reply}, 0)
 }
 
+// AwaitHolders waits briefly until the other nodes have handled what this one has sent. In a transaction lock it cannot wait.
+func (s *Session) AwaitHolders() {
+	if s.Node.Peers.Size() > 1 && !s.inTxLock() {
+		s.Node.OwnerCalls.Barrier(s.wake).Finish(&s.Logged)
+	}
+}
+
 // beginOwnerCall writes the reply to an owner call, or reserves its place.
 func (s *Session) beginOwnerCall(w *pendingOwnerCall, textBytes int) {
 	if s.mustFinish() {

@@ -65,7 +65,7 @@ func Kick(s *session.Session, args [][]byte) {
 	case a.reason != nil, a.similar != nil:
 		kicked, err = a.kickAt(s, s.BeginLocalFanOut())
 	default:
-		kicked, err = s.Node.Queues.Kick(a.queue, a.count, &s.Logged)
+		kicked, err = s.Node.Queues.Kick(a.queue, a.count, s.AwaitHolders, &s.Logged)
 	}
 	if err != nil {
 		s.Fail(err)

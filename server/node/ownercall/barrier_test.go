@@ -17,7 +17,7 @@ import (
 func TestNoHolderSaysDeadAfterAKick(t *testing.T) {
 	for name, kick := range map[string]func(*nodetest.Node, jobid.ID) *ownercall.Call{
 		"KICK": func(n *nodetest.Node, _ jobid.ID) *ownercall.Call {
-			_, err := n.Queues.Kick([]byte("q"), 1, &shards.AOFPos{})
+			_, err := n.Queues.Kick([]byte("q"), 1, func() {}, &shards.AOFPos{})
 			require.NoError(t, err)
 			return n.OwnerCalls.Barrier(func() {})
 		},
@@ -59,5 +59,30 @@ func TestBarrierWaitsOnlyBrieflyForASilentNode(t *testing.T) {
 		c.Run(200 * time.Millisecond)
 		require.True(t, call.Step(&shards.AOFPos{}))
 		require.NoError(t, call.Err)
+	}
+}
+
+func TestLongKickLetsTheHoldersCatchUp(t *testing.T) {
+	const jobs = 1100
+	name := []byte("q")
+	for _, asTube := range []bool{false, true} {
+		n := nodetest.NewCluster(t, 1).Nodes[0]
+		for range jobs {
+			id := n.AddAlone("q")
+			_, err := nodetest.BuryHere(n.Node, &id, "why")
+			require.NoError(t, err)
+		}
+		var waitsAt []int
+		await := func() { waitsAt = append(waitsAt, n.Shards.QueueLen(name)) }
+		var kicked int
+		var err error
+		if asTube {
+			kicked, err = n.Queues.ChangeFirst(name, store.Dead, jobs, wire.OpKick, await, &shards.AOFPos{})
+		} else {
+			kicked, err = n.Queues.Kick(name, jobs, await, &shards.AOFPos{})
+		}
+		require.NoError(t, err)
+		require.Equal(t, jobs, kicked)
+		require.Equal(t, []int{1024}, waitsAt)
 	}
 }

@@ -107,9 +107,17 @@ func (qs *Queues) Lease(id *jobid.ID, how store.FetchOptions, logged *shards.AOF
 	return got, err
 }
 
-// Kick puts up to count dead jobs of a queue back, the oldest first, and returns how many.
-func (qs *Queues) Kick(name []byte, count int, logged *shards.AOFPos) (kicked int, err error) {
+// kickWindow is how many jobs are kicked before the other holders must catch up. Otherwise the messages of other queues would wait
+// behind those of all the jobs.
+const kickWindow = 16 * shards.FetchBatch
+
+// Kick puts up to count dead jobs of a queue back, the oldest first, and returns how many. It calls awaitHolders after each
+// kickWindow jobs.
+func (qs *Queues) Kick(name []byte, count int, awaitHolders func(), logged *shards.AOFPos) (kicked int, err error) {
 	for after := int64(0); kicked < count; {
+		if kicked > 0 && kicked%kickWindow == 0 {
+			awaitHolders()
+		}
 		k, want := 0, min(shards.FetchBatch, count-kicked)
 		err = qs.shards.Apply(qs.shards.ByQueue(name), shards.ForJobs(want), logged, func(s *store.Shard, now int64, fx *store.Effects) {
 			k, after = s.Kick(now, name, after, want, fx)

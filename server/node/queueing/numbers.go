@@ -98,10 +98,13 @@ func (qs *Queues) ClusterShare(name []byte, leads bool) (in store.Inventory) {
 }
 
 // ChangeFirst runs a command for the first count jobs of a queue in a phase, and returns how many have changed. The command must end
-// that phase.
-func (qs *Queues) ChangeFirst(name []byte, phase store.State, count int, op wire.Op, logged *shards.AOFPos) (done int, err error) {
+// that phase. For awaitHolders, see Kick.
+func (qs *Queues) ChangeFirst(name []byte, phase store.State, count int, op wire.Op, awaitHolders func(), logged *shards.AOFPos) (done int, err error) {
 	var refused error
 	for more := true; more && done < count && err == nil; {
+		if done > 0 && done%kickWindow == 0 {
+			awaitHolders()
+		}
 		end := min(count, done+shards.FetchBatch)
 		err = qs.shards.Apply(qs.withAgenda(name), shards.ForJobs(2*(end-done)), logged, func(s *store.Shard, now int64, fx *store.Effects) {
 			for ; done < end; done++ {

@@ -56,7 +56,7 @@ func (s *Shard) Next() (at int64, ok bool) {
 	if s.HasLimiters() || s.Rebuilding() {
 		at = min(at, s.NextAtLimiters())
 	}
-	if s.HasSuperseded() {
+	if s.HasSuperseded() || len(s.resuming) > 0 {
 		at = s.TimerTime()
 	}
 	if s.HasTimedPauses() {

@@ -1,6 +1,6 @@
 package protocol
 
-// One command can delete a million jobs, and each needs messages to its other holders. Sent at once, they would overflow
+// One command can delete, kick or resume a million jobs, and each needs messages to its other holders. Sent at once, they would overflow
 // the links, and so would each repetition. So beyond a burst, these jobs take turns.
 
 const (

@@ -1,6 +1,8 @@
 package protocol
 
 import (
+	"slices"
+
 	"github.com/disqo/disqo/store/internal/queues"
 	"github.com/disqo/disqo/store/internal/table"
 	"github.com/disqo/disqo/store/model"
@@ -80,6 +82,7 @@ func (s *Shard) pauseQueue(now int64, q *queues.Queue, p model.Pause, fx *model.
 	}
 	s.ApplyPause(now, q, p, fx)
 	if p&model.PauseIn == 0 {
+		s.hurryLocating()
 		s.endPauseWaits(now, q)
 	}
 	s.serveWaiters(now, q, fx)
@@ -142,17 +145,39 @@ func (s *Shard) waitForPause(h uint32, j *table.Slot, fx *model.Effects) {
 	}
 }
 
-// endPauseWaits starts the timers of the jobs that fell due during a pause. Other holders are asked first, as always.
+// resumeBatch is how many jobs stop waiting for a pause in one change. It is well below the budget of a Tick, which must also fire their timers.
+const resumeBatch = 64
+
+// endPauseWaits starts the timers of some jobs that fell due during a pause, and leaves the rest to tickResuming. Other holders are
+// asked first, as always, so the jobs of a backlog take turns.
 func (s *Shard) endPauseWaits(now int64, q *queues.Queue) {
-	s.hurryLocating()
-	for _, h := range s.SuspendedIn(q.Num()) {
+	for range resumeBatch {
+		h := s.FirstSuspended(q.Num())
+		if h == 0 {
+			return
+		}
 		j := s.Slot(h)
 		s.Reschedule(h, func() {
 			if j.IsActive() && s.WaitsForPause(h, j) && !s.Others(h).Empty() {
-				j.Retime(now + table.AskOneBefore + table.MaxJitter + s.Jitter())
+				j.Retime(s.resumePace.turn(now) + table.AskOneBefore + table.MaxJitter + s.Jitter())
 			}
 			s.EndSuspension(h, j)
 		})
+	}
+	if !slices.Contains(s.resuming, q.Name()) {
+		s.resuming = append(s.resuming, q.Name())
+	}
+}
+
+// tickResuming goes on with the next queue whose pause has ended, unless it is paused again.
+func (s *Shard) tickResuming(now int64) {
+	if len(s.resuming) == 0 {
+		return
+	}
+	q := s.Lookup([]byte(s.resuming[0]))
+	s.resuming = s.resuming[1:]
+	if q != nil && q.Pause()&model.PauseIn == 0 {
+		s.endPauseWaits(now, q)
 	}
 }
 

@@ -49,3 +49,28 @@ func TestOneHolderQueuesAJobWhenThePauseEnds(t *testing.T) {
 	}
 	require.ElementsMatch(t, []string{"queued", "active", "active"}, m.States(id))
 }
+
+func TestBacklogLeavesAPauseInSteps(t *testing.T) {
+	t.Parallel()
+	const jobs = 500
+	r := storetest.NewShard(t)
+	for range jobs {
+		sp := r.Spec("q", "")
+		sp.Delay, sp.TTL = 1, 1000
+		r.Add(sp)
+	}
+	pause := func(p model.Pause) { require.NoError(t, r.S.SetPause(r.Now, storetest.ListName, p, false, &r.Fx)) }
+	pause(model.PauseIn)
+	r.Pass(2)
+	pause(0)
+	require.True(t, r.S.Tick(r.Now, jobs, &r.Fx))
+	queued := r.S.Len(storetest.ListName)
+	require.Less(t, queued, jobs/2)
+
+	pause(model.PauseIn)
+	r.Pass(1)
+	require.Equal(t, queued, r.S.Len(storetest.ListName))
+	pause(0)
+	r.Pass(0.001)
+	require.Equal(t, jobs, r.S.Len(storetest.ListName))
+}

@@ -40,7 +40,10 @@ type Shard struct {
 	recentEnds    unique.RecentEnds
 	pastElements  pastElements
 	expired       expiredLists
-	ackPace       pace // of the acknowledgements that no consumer has sent just now
+	ackPace       pace     // of the acknowledgements that no consumer has sent just now
+	updatePace    pace     // of the UPDATEs that timers send
+	resumePace    pace     // of the questions about jobs whose pause has ended
+	resuming      []string // queues whose pause has ended, with jobs that still wait for that
 	watches       watches
 	idWatcher     IDWatcher // nil until the first export
 	ending        ending

@@ -22,12 +22,13 @@ func (s *Shard) Tick(now int64, budget int, fx *model.Effects) (more bool) {
 	if s.ExpireLists(now, budget, fx) || s.ExpireFinished(now, budget, fx) || s.endPauses(now, budget, fx) || s.tickLimiters(now, budget, fx) {
 		return true
 	}
+	s.tickResuming(now)
 	for budget > 0 && len(fx.Outbox.Buf)+len(fx.Journal.Buf) < model.MaxOutbox {
 		n := min(budget, tickStep)
 		budget -= n
 		more = s.FireTimers(now, n, func(h uint32) { s.timerFired(now, h, fx) })
 		if !more {
-			return false
+			return len(s.resuming) > 0
 		}
 	}
 	return true
@@ -45,7 +46,7 @@ func (s *Shard) timerFired(now int64, h uint32, fx *model.Effects) {
 		return
 	}
 	if a := s.Attributes(h); a != nil && a.InformAt() != 0 && a.InformAt() <= now {
-		s.informNext(now, h, a, fx)
+		s.informInTurn(now, h, a, fx)
 		return
 	}
 	c := s.Copies(h)

@@ -61,6 +61,15 @@ func (s *Shard) informAgain(now int64, h uint32, nodes nodeset.Set) {
 	})
 }
 
+// informInTurn is informNext for a timer. A whole backlog may have died or come back at the same time; see pace.go.
+func (s *Shard) informInTurn(now int64, h uint32, a *table.Attributes, fx *model.Effects) {
+	if at := s.updatePace.turn(now); at > now {
+		s.Reschedule(h, func() { a.ScheduleInforming(at) })
+		return
+	}
+	s.informNext(now, h, a, fx)
+}
+
 // informNext tells the holders that have not confirmed a death or return yet. When all have, it ends.
 func (s *Shard) informNext(now int64, h uint32, a *table.Attributes, fx *model.Effects) {
 	if a.InformTries() >= giveUpTries {

@@ -2,6 +2,7 @@ package table
 
 import (
 	"github.com/disqo/disqo/store/internal/memory"
+	"github.com/disqo/disqo/store/internal/tree"
 	"github.com/disqo/disqo/store/jobid"
 	"github.com/disqo/disqo/store/jobkind"
 	"github.com/disqo/disqo/store/wire"
@@ -17,10 +18,10 @@ type slots struct {
 	attributed int // jobs with attributes
 	trailers   int // their histories and scores, which messages have in a trailer
 
-	paused    map[uint32]map[uint32]int64 // by queue and job: the qtime that fell into a pause; see SuspendClock
-	revisions map[uint32]uint64           // by job; see revisions.go
-	failures  map[uint32]*wire.Failure    // by job; see failures.go
-	runs      map[uint32]int64            // by job: when a lease began that WORKING has renewed
+	paused    map[uint32]tree.Of[suspension] // by queue; see SuspendClock
+	revisions map[uint32]uint64              // by job; see revisions.go
+	failures  map[uint32]*wire.Failure       // by job; see failures.go
+	runs      map[uint32]int64               // by job: when a lease began that WORKING has renewed
 }
 
 // slab has its slots in a separate allocation. These 81,920 bytes are a size that the runtime does not round up.

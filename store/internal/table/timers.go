@@ -1,9 +1,6 @@
 package table
 
-import (
-	"maps"
-	"slices"
-)
+import "github.com/disqo/disqo/store/internal/tree"
 
 // Each job has one timer, for the earliest of its times. Stop it before one of them changes, and start it again afterwards.
 
@@ -24,29 +21,55 @@ func (s *Table) FireTimers(now int64, n int, fire func(h uint32)) (more bool) {
 // TimerTime returns the time that FireTimers has reached.
 func (s *Table) TimerTime() int64 { return s.wheel.cur }
 
+// suspension is a job whose time has come during a pause.
+type suspension struct {
+	h     uint32
+	qtime int64
+}
+
 // SuspendClock makes the timer of a job ignore its present Slot.Due, because its queue is paused. The timer must be stopped.
 func (s *Table) SuspendClock(h uint32, j *Slot) {
 	if s.paused == nil {
-		s.paused = map[uint32]map[uint32]int64{}
+		s.paused = map[uint32]tree.Of[suspension]{}
 	}
 	if s.paused[j.queue] == nil {
-		s.paused[j.queue] = map[uint32]int64{}
+		s.paused[j.queue] = tree.New(func(a, b suspension) bool { return a.h < b.h })
 	}
-	s.paused[j.queue][h] = j.qtime
+	s.paused[j.queue].Set(suspension{h, j.qtime})
 }
 
-// SuspendedIn returns the jobs of a queue for which SuspendClock was called, in the order of their handles.
-func (s *Table) SuspendedIn(queue uint32) []uint32 { return slices.Sorted(maps.Keys(s.paused[queue])) }
+// FirstSuspended returns the lowest handle among the jobs of a queue for which SuspendClock was called, or 0.
+func (s *Table) FirstSuspended(queue uint32) uint32 {
+	jobs := s.paused[queue]
+	if jobs == nil {
+		return 0
+	}
+	first, _ := jobs.Min()
+	return first.h
+}
 
 // EndSuspension undoes SuspendClock. The timer must be stopped.
 func (s *Table) EndSuspension(h uint32, j *Slot) {
-	delete(s.paused[j.queue], h)
-	if len(s.paused[j.queue]) == 0 {
+	jobs := s.paused[j.queue]
+	if jobs == nil {
+		return
+	}
+	jobs.Delete(suspension{h: h})
+	if jobs.Len() == 0 {
 		delete(s.paused, j.queue)
 	}
 }
 
 // WaitsForPause reports whether SuspendClock was called for a job, and the job has got no other time since.
 func (s *slots) WaitsForPause(h uint32, j *Slot) bool {
-	return len(s.paused) > 0 && s.paused[j.queue][h] == j.qtime
+	return len(s.paused) > 0 && s.isSuspended(h, j)
+}
+
+func (s *slots) isSuspended(h uint32, j *Slot) bool {
+	jobs := s.paused[j.queue]
+	if jobs == nil {
+		return false
+	}
+	found, ok := jobs.Get(suspension{h: h})
+	return ok && found.qtime == j.qtime
 }

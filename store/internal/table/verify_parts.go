@@ -91,7 +91,7 @@ func (w *wheel) verify() error {
 	timers, on := 0, make([]bool, len(w.slots.slabs)*SlabSlots)
 	for b := range numBuckets {
 		at := w.cur
-		if b != dueBucket {
+		if b < dueBucket {
 			level := b >> wheelBits
 			shift := level * wheelBits
 			at = w.cur>>(shift+wheelBits)<<(shift+wheelBits) | int64(b&wheelMask)<<shift
@@ -112,6 +112,9 @@ func (w *wheel) verify() error {
 			j := w.slots.Slot(h)
 			if j.prev != prev {
 				return Broken("job %s: its timer in bucket %d is after %#x, not %#x", j.id, b, prev, j.prev)
+			}
+			if isOldest := b == overdueBucket && j.next == 0; isOldest != (h == w.overdue.oldest) {
+				return Broken("job %s: its timer %d is in bucket %d, and the oldest overdue one is %d", j.id, h, b, w.overdue.oldest)
 			}
 			if d := w.slots.deadline(h, w.slots.Slot(h)); at > max(w.cur, d) {
 				return Broken("job %s: its deadline is %d, its timer in bucket %d that is due at %d: %+v %+v", j.id, d, b, at, *j, w.slots.Copies(h))

@@ -14,18 +14,21 @@ import (
 // is due before everything at higher levels, and eight bitmaps are enough to find the earliest bucket.
 type wheel struct {
 	slots *slots
-	cur   int64 // the time up to which timers have fired or are in dueBucket
+	cur   int64 // the time up to which timers have fired or are in dueBucket or overdueBucket
 	head  [numBuckets]uint32
 	set   [wheelLevels]uint64 // which buckets of a level have timers
+
+	overdue overdue
 }
 
 const (
-	wheelBits   = 6
-	wheelLevels = 8
-	wheelMask   = 1<<wheelBits - 1
-	dueBucket   = wheelLevels << wheelBits // timers that are about to fire
-	numBuckets  = dueBucket + 1
-	bucketTag   = 1 << 31 // set in slot.prev of the first timer of a bucket, with the number of the bucket
+	wheelBits     = 6
+	wheelLevels   = 8
+	wheelMask     = 1<<wheelBits - 1
+	dueBucket     = wheelLevels << wheelBits // timers that are about to fire
+	overdueBucket = dueBucket + 1            // timers that let those of other queues go first; see wheel_overdue.go
+	numBuckets    = overdueBucket + 1
+	bucketTag     = 1 << 31 // set in slot.prev of the first timer of a bucket, with the number of the bucket
 )
 
 // deadline returns when something is to be done for a job next.
@@ -69,6 +72,8 @@ func (w *wheel) push(b int, h uint32, s *Slot) {
 func (w *wheel) stop(s *Slot) {
 	if s.next != 0 {
 		w.slots.Slot(s.next).prev = s.prev
+	} else if w.overdue.oldest != 0 {
+		w.noteStop(s)
 	}
 	if s.prev&bucketTag == 0 {
 		w.slots.Slot(s.prev).next = s.next
@@ -76,7 +81,7 @@ func (w *wheel) stop(s *Slot) {
 	}
 	b := s.prev &^ bucketTag
 	w.head[b] = s.next
-	if s.next == 0 && b != dueBucket {
+	if s.next == 0 && b < dueBucket {
 		w.set[b>>wheelBits] &^= 1 << (b & wheelMask)
 	}
 }
@@ -93,7 +98,7 @@ func (w *wheel) expectStop(s *Slot) {
 
 // next returns the time of the earliest bucket with timers. No timer fires before it. ok is false if there is none.
 func (w *wheel) next() (at int64, ok bool) {
-	if w.head[dueBucket] != 0 {
+	if w.head[dueBucket]|w.head[overdueBucket] != 0 {
 		return w.cur, true
 	}
 	if b, t := w.earliest(); b >= 0 {
@@ -121,30 +126,43 @@ func (w *wheel) earliest() (bucket int, at int64) {
 // advance moves the wheel to now, and calls fire for each timer that is due, after it has stopped the timer. It handles
 // at most budget timers, and reports whether more are due.
 func (w *wheel) advance(now int64, budget int, fire func(h uint32)) (more bool) {
-	for {
-		for h := w.head[dueBucket]; h != 0; h = w.head[dueBucket] {
-			if budget == 0 {
-				return true
-			}
-			budget--
-			s := w.slots.Slot(h)
-			w.stop(s)
-			if w.slots.deadline(h, s) <= w.cur {
-				fire(h)
-			} else {
-				w.start(h, s)
-			}
+	for ; ; budget-- {
+		h := w.head[dueBucket]
+		if h == 0 {
+			h = w.turn(now)
 		}
-		b, at := w.earliest()
-		if b < 0 || at > now {
-			w.cur = max(w.cur, now)
+		if h == 0 {
+			w.overdue = overdue{}
 			return false
 		}
-		w.cur = at
-		w.head[dueBucket], w.head[b] = w.head[b], 0
-		w.slots.Slot(w.head[dueBucket]).prev = bucketTag | dueBucket
-		w.set[b>>wheelBits] &^= 1 << (b & wheelMask)
+		if budget == 0 {
+			return true
+		}
+		s, hasWaited := w.slots.Slot(h), h == w.overdue.oldest
+		w.stop(s)
+		switch {
+		case w.slots.deadline(h, s) > w.cur:
+			w.start(h, s)
+		case hasWaited || w.overdue.takeTurn(s.queue):
+			fire(h)
+		default:
+			w.postpone(h, s)
+		}
 	}
+}
+
+// turn fills the empty dueBucket from the earliest bucket, if that is due. It returns the timer to handle next, or 0.
+func (w *wheel) turn(now int64) (h uint32) {
+	b, at := w.earliest()
+	if b < 0 || at > now {
+		w.cur = max(w.cur, now)
+		return w.overdue.oldest
+	}
+	w.cur, h = at, w.head[b]
+	w.head[dueBucket], w.head[b] = h, 0
+	w.slots.Slot(h).prev = bucketTag | dueBucket
+	w.set[b>>wheelBits] &^= 1 << (b & wheelMask)
+	return h
 }
 
 // ExpectStop says that the timer of a job will be stopped soon.

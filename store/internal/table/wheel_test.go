@@ -66,3 +66,36 @@ func TestWheelAgainstModel(t *testing.T) {
 		})
 	}
 }
+
+func TestTimersOfABacklogLetOtherQueuesGoFirst(t *testing.T) {
+	t.Parallel()
+	const backlog = 4 * queueShare
+	var s slots
+	w := wheel{slots: &s}
+	for i := range backlog + 1 { // the last timer is of another queue
+		h, j := s.alloc()
+		j.id[0], j.state, j.etime, j.queue = 1, StateQueued, int64(1+i), uint32(i/backlog)
+		w.start(h, j)
+	}
+	var times []int64
+	end := func(h uint32) {
+		if j := s.Slot(h); j.queue == 0 {
+			times = append(times, j.etime)
+		} else {
+			require.Less(t, len(times), 3*queueShare)
+		}
+		s.release(h)
+	}
+	for w.advance(backlog+1, 500, end) {
+		if h := w.overdue.oldest; h != 0 { // a client deletes it
+			w.stop(s.Slot(h))
+			end(h)
+		}
+		require.NoError(t, w.verify())
+		_, pending := w.next()
+		require.Equal(t, s.live > 0, pending)
+	}
+	require.Zero(t, s.live)
+	require.IsIncreasing(t, times)
+	require.Zero(t, w.overdue)
+}
