@@ -59,7 +59,11 @@ func (n *inode) write(p []byte, off int64) {
 			s = *old
 		}
 		done := copy(s[in:], p)
-		n.setSector(i, &s)
+		if s == zeros {
+			n.setSector(i, &zeros) // not nil, which resize takes for a sector that was never written
+		} else {
+			n.setSector(i, new(s))
+		}
 		p, off = p[done:], off+int64(done)
 	}
 }

@@ -285,6 +285,7 @@ func (ss *Shards) prepare(sh *Shard, j *Journal, now int64) {
 func (ss *Shards) finish(sh *Shard) (nextTimer int64) {
 	ss.noteUsed(sh)
 	ss.noteLists(sh)
+	sh.verified = false
 	sh.verify()
 	nextTimer, ok := sh.store.Next()
 	if !ok {

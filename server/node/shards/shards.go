@@ -108,6 +108,7 @@ type Shard struct {
 	hasLists     atomic.Bool  // see store.Shard.HasLists
 	hasMisplaced atomic.Bool
 	minority     bool     // that of the view of the last change; under mu
+	verified     bool     // Verify has passed, and nobody has had the store since; under mu
 	changedAt    int64    // when the last change began; under mu
 	usedAtMost   int64    // its part of state.usedAtMost; under mu
 	_            [64]byte // keeps the locks of two shards in different cache lines
@@ -123,6 +124,7 @@ func (ss *Shards) ByQueue(name []byte) *Shard { return ss.ByHash(jobid.Hash16(na
 func (sh *Shard) Read(look func(s *store.Shard)) {
 	sh.mu.Lock()
 	defer sh.mu.Unlock()
+	sh.verified = false
 	look(sh.store)
 }
 
@@ -136,6 +138,7 @@ func (ss *Shards) ReadSettled(sh *Shard, look func(s *store.Shard)) {
 		sh.mu.Lock()
 	}
 	defer sh.mu.Unlock()
+	sh.verified = false
 	look(sh.store)
 }
 

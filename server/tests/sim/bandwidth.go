@@ -70,7 +70,7 @@ func (l *link) transmit(bytes int) int64 {
 
 // Room implements node.Links.
 func (ls *links) Room(to nodeset.ID) int {
-	l := ls.peers[to]
+	l := ls.to(to)
 	if l == nil || !l.up {
 		return 0
 	}

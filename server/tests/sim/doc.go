@@ -58,6 +58,7 @@
 //	proc.go       a process with its clock, its disk and its node
 //	network.go    partitions, gossip, and the links of a node
 //	link.go       one link: connecting, and messages that are late or lost
+//	batches.go    gives the messages that have arrived to a node
 //	bandwidth.go  links on which messages queue up
 //	traffic.go    the checks that bound the bytes sent and the memory
 //	faults.go     causes faults and ends them

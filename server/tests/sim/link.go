@@ -55,7 +55,7 @@ func (l *link) dial(after int64) {
 
 // dialBack makes the peer connect at once in the other direction too, if it was waiting before its next attempt.
 func (l *link) dialBack() {
-	if b := l.to.links.peers[l.from.id]; b != nil && !b.up && b.failedDials > 0 {
+	if b := l.to.links.to(l.from.id); b != nil && !b.up && b.failedDials > 0 {
 		b.failedDials = 0
 		b.dial(25)
 	}
@@ -118,7 +118,7 @@ func (l *link) send(data []byte) {
 	if w.misdelivered > 0 && s.rng.IntN(1000) < w.misdelivered && mayMisdeliver(data) {
 		s.clients.noteMisdelivery(l, data)
 		s.net.traffic.misdelivered[messagesIn(data)[0].ID] = true
-		l.misdeliver(data)
+		l.misdeliver(s.net.copyFrame(data))
 		if twice := s.rng.IntN(2) == 0; !twice {
 			l.inFlight -= int64(len(data))
 			return
@@ -184,11 +184,10 @@ func (l *link) arrive() {
 			l.stall()
 			return
 		}
-		var run [][]byte
-		for len(run) == 0 || l.continuesRun(run) {
-			run = append(run, l.takeFrame())
+		b := l.takeBatch()
+		if !l.replaced() {
+			l.to.on(l.toBoot, b.onReceive)
 		}
-		l.deliver(run)
 	}
 }
 
@@ -245,32 +244,6 @@ func (l *link) endStall() {
 	s.events.add(l.stalledUntil, l.onArrival)
 }
 
-// deliver gives frames of one kind to the process that has accepted the connection, if it still runs.
-func (l *link) deliver(run [][]byte) {
-	if l.replaced() {
-		return
-	}
-	session := l.session
-	l.to.on(l.toBoot, func() {
-		s := l.from.s
-		if l.opened != session {
-			l.opened = session
-			l.noteRelink()
-			l.to.links.options.Opened(l.from.id, session)
-		}
-		typ, payloads := byte(frameKind(run[0])), make([][]byte, len(run))
-		for i, data := range run {
-			payloads[i] = data[replication.FrameOverhead:]
-			s.hash.add(uint64(s.now), uint64(l.from.num), uint64(l.to.num), uint64(typ))
-			s.hash.bytes(payloads[i])
-			l.noteAnswer(data)
-			s.clients.writeMessage(l, data, true)
-			s.clients.notePromise(l.from, data)
-		}
-		l.watchCopies(run, func() { l.to.links.options.Receive(l.from.id, session, typ, payloads...) })
-	})
-}
-
 // watchCopies calls receive once, inside of clients.watchCopy for each frame.
 func (l *link) watchCopies(run [][]byte, receive func()) {
 	if len(run) == 0 {
@@ -287,6 +260,6 @@ func (l *link) replaced() bool {
 	if l.from.links == nil || l.from.links == l.links {
 		return false
 	}
-	next := l.from.links.peers[l.to.id]
+	next := l.from.links.to(l.to.id)
 	return next != nil && next.session > 0
 }

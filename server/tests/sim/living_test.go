@@ -37,10 +37,10 @@ func TestRestartWithABriefLink(t *testing.T) {
 	s, stays, restarts := settledPair(t)
 	s.faults.stop(restarts, 2*second, func() {
 		restarts.start()
-		restarts.links.peers[stays.id].dial(minute)
+		restarts.links.to(stays.id).dial(minute)
 	})
 	s.advance(s.now + second)
-	require.True(t, s.waitUntil(recoveryTime, func() bool { return stays.links.peers[restarts.id].up }))
+	require.True(t, s.waitUntil(recoveryTime, func() bool { return stays.links.to(restarts.id).up }))
 	s.faults.resetConnections(restarts, false, minute)
 	isGone := func() bool { return stays.node.Peers.State(restarts.node.Self.ID()).Verdict == verdict.Gone }
 	require.False(t, s.waitUntil(recoveryTime, isGone))

@@ -109,11 +109,26 @@ func (r reply) String() string {
 	if r.parts == nil {
 		return r.text
 	}
-	return fmt.Sprint(r.parts)
+	texts := make([]string, len(r.parts))
+	for i, part := range r.parts {
+		texts[i] = part.String()
+	}
+	return arrayText(texts)
 }
 
 func (r reply) sorted() reply {
-	slices.SortFunc(r.parts, func(a, b reply) int { return cmp.Compare(a.String(), b.String()) })
+	type keyed struct {
+		text string
+		part reply
+	}
+	list := make([]keyed, len(r.parts))
+	for i, part := range r.parts {
+		list[i] = keyed{part.String(), part}
+	}
+	slices.SortFunc(list, func(a, b keyed) int { return cmp.Compare(a.text, b.text) })
+	for i := range list {
+		r.parts[i] = list[i].part
+	}
 	return r
 }
 

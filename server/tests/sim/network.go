@@ -3,7 +3,6 @@ package sim
 import (
 	"context"
 	"encoding/hex"
-	"fmt"
 	"slices"
 	"time"
 
@@ -31,10 +30,14 @@ type network struct {
 	faults       map[[2]int]*faultLog // of each pair of nodes, the lower number first
 	hasRosters   bool                 // each node has its own idea of the members; see membership.go
 	changed      bool                 // gossip has news
-	lastPeers    []string             // what gossip last told each node
+	lastPeers    []peerNews           // what gossip last told each node
 	sessions     uint64               // connections so far
 
 	traffic traffic
+
+	spareFrames  spares[[]byte]
+	spareBatches spares[*batch]
+	replyText    []byte // buffer of conn.receive
 
 	messages, bytes           int64 // sent so far, about jobs
 	statsMessages, statsBytes int64 // sent so far, about the statistics of queues
@@ -122,7 +125,7 @@ func (n *network) linksBetween(a, b int) (list []*link) {
 	}
 	for _, way := range [][2]*proc{{byNumber(a), byNumber(b)}, {byNumber(b), byNumber(a)}} {
 		if way[0].alive {
-			if l := way[0].links.peers[way[1].id]; l != nil {
+			if l := way[0].links.to(way[1].id); l != nil {
 				list = append(list, l)
 			}
 		}
@@ -156,7 +159,7 @@ func (n *network) dropLinksTo(p *proc) {
 	n.changed = true
 	for _, o := range n.s.procs {
 		if o != p && o.alive {
-			if l := o.links.peers[p.id]; l != nil {
+			if l := o.links.to(p.id); l != nil {
 				l.drop()
 			}
 		}
@@ -179,13 +182,19 @@ func (n *network) peersOf(p *proc) (list []peers.Peer) {
 	return list
 }
 
+// peerNews is what gossip has told one run of a process.
+type peerNews struct {
+	boot  int
+	peers []peers.Peer
+}
+
 // gossip tells the nodes who is in the cluster, every second or more often.
 func (s *sim) gossip() {
 	if s.net.changed {
 		s.net.changed = false
 		for i, p := range s.procs {
 			if len(s.net.lastPeers) <= i {
-				s.net.lastPeers = append(s.net.lastPeers, "")
+				s.net.lastPeers = append(s.net.lastPeers, peerNews{})
 			}
 			if !p.alive || p.frozen {
 				s.net.changed = true
@@ -195,8 +204,8 @@ func (s *sim) gossip() {
 			for _, o := range list {
 				s.net.changed = s.net.changed || o.Failed
 			}
-			if told := fmt.Sprint(p.boot, list); told != s.net.lastPeers[i] {
-				s.net.lastPeers[i] = told
+			if told := s.net.lastPeers[i]; told.boot != p.boot || !slices.Equal(told.peers, list) {
+				s.net.lastPeers[i] = peerNews{p.boot, slices.Clone(list)}
 				p.on(p.boot, func() { p.node.SetPeers(list) })
 			}
 		}
@@ -220,13 +229,19 @@ func (p *proc) pingByGossip(id string, answered func()) {
 type links struct {
 	p         *proc
 	options   replication.Options
-	peers     map[nodeset.ID]*link
+	peers     *replication.NodeMap[*link]
 	order     []*link
 	maxOutbox int64 // bytes that may be on their way to a peer
 }
 
 func newLinks(p *proc, o replication.Options) *links {
-	return &links{p: p, options: o, peers: map[nodeset.ID]*link{}, maxOutbox: p.s.profile.outbox}
+	return &links{p: p, options: o, peers: replication.NewNodeMap[*link](nil), maxOutbox: p.s.profile.outbox}
+}
+
+// to returns the link to a node, or nil.
+func (ls *links) to(id nodeset.ID) *link {
+	l, _ := ls.peers.Get(&id)
+	return l
 }
 
 // link is the connection to one peer. If it is down, the process tries to connect.
@@ -261,10 +276,10 @@ type frame struct {
 
 // SetPeers implements node.Links.
 func (ls *links) SetPeers(ids []nodeset.ID) {
-	was := ls.peers
-	ls.peers, ls.order = make(map[nodeset.ID]*link, len(ids)), ls.order[:0]
+	was, next := ls.peers.All, make(map[nodeset.ID]*link, len(ids))
+	ls.order = ls.order[:0]
 	for _, id := range ids {
-		if ls.peers[id] != nil || id == ls.p.id {
+		if next[id] != nil || id == ls.p.id {
 			continue
 		}
 		l := was[id]
@@ -274,11 +289,12 @@ func (ls *links) SetPeers(ids []nodeset.ID) {
 			l.onArrival = l.arrive
 			l.dial(0)
 		}
-		ls.peers[id] = l
+		next[id] = l
 		ls.order = append(ls.order, l)
 	}
+	ls.peers = replication.NewNodeMap(next)
 	for _, p := range ls.p.s.procs {
-		if l := was[p.id]; l != nil && ls.peers[p.id] == nil {
+		if l := was[p.id]; l != nil && next[p.id] == nil {
 			l.removed = true
 			l.drop()
 		}
@@ -306,13 +322,13 @@ func (ls *links) Stats() (framesSent, framesReceived, bytesSent, bytesReceived i
 
 // HasCapacity implements node.Links.
 func (ls *links) HasCapacity(to nodeset.ID) bool {
-	l := ls.peers[to]
+	l := ls.to(to)
 	return l != nil && l.up && l.inFlight < ls.maxOutbox/2
 }
 
 // State implements node.Links. The simulation sends no pings. It knows what they would find.
 func (ls *links) State(id nodeset.ID) (st replication.LinkState) {
-	l := ls.peers[id]
+	l := ls.to(id)
 	if l == nil {
 		return st
 	}
@@ -345,7 +361,7 @@ func (ls *links) PostBatched(to nodeset.ID, frames []byte, wait replication.LogW
 
 // Post implements node.Links.
 func (ls *links) Post(to nodeset.ID, frames []byte, wait replication.LogWait) bool {
-	l := ls.peers[to]
+	l := ls.to(to)
 	ls.p.s.clients.writeMessage(l, frames, false)
 	if l == nil {
 		return false
@@ -368,7 +384,7 @@ func (ls *links) Post(to nodeset.ID, frames []byte, wait replication.LogWait) bo
 		s.net.bytes += int64(len(frames))
 	}
 	l.inFlight += int64(len(frames))
-	frames = append([]byte(nil), frames...)
+	frames = s.net.copyFrame(frames)
 	if wait == nil {
 		l.send(frames)
 		return true

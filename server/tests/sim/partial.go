@@ -73,7 +73,7 @@ func (l *link) isRefused() bool {
 // reloadProxy ends the connections that go through the proxy of a node. Those that the node has opened stay.
 func (n *network) reloadProxy(p *proc) {
 	for _, o := range n.s.procs {
-		if l := o.links.peers[p.id]; l != nil && o.alive {
+		if l := o.links.to(p.id); l != nil && o.alive {
 			l.reset()
 		}
 	}

@@ -180,7 +180,7 @@ type conn struct {
 	partial []byte             // the beginning of the next reply
 	replies []string           // that have arrived, as replyText writes them
 	onReply func(reply string) // may be nil
-	onBytes func(reply []byte) // the same for the reply in RESP
+	onBytes func(reply []byte) // the same for the reply in RESP, which is valid only during the call
 }
 
 // connect returns a new connection. The process must run.
@@ -278,19 +278,24 @@ const receiptTime = 5
 
 // receive gives bytes to the client.
 func (c *conn) receive(b []byte) {
-	for c.partial = append(c.partial, b...); resp.ReplySize(c.partial) > 0; {
+	s := c.p.s
+	if len(c.partial) > 0 {
+		b = append(c.partial, b...)
+	}
+	for resp.ReplySize(b) > 0 {
 		if c.onBytes != nil {
-			c.onBytes(c.partial)
+			c.onBytes(b)
 		}
-		var text string
-		text, c.partial = replyText(c.partial)
-		c.p.s.writeAll("node %d replies %s", c.p.num, text)
-		c.p.s.hash.bytes([]byte(text))
+		s.net.replyText, b = appendReplyText(s.net.replyText[:0], b)
+		s.hash.bytes(s.net.replyText)
+		text := string(s.net.replyText)
+		s.writeAll("node %d replies %s", c.p.num, text)
 		c.replies = append(c.replies, text)
 		if c.onReply != nil {
 			c.onReply(text)
 		}
 	}
+	c.partial = slices.Clone(b)
 }
 
 func (c *conn) close() {
@@ -301,22 +306,31 @@ func (c *conn) close() {
 
 // replyText returns the first reply in b in a short form: 3, OK, nil, [a b], or an error with its minus sign.
 func replyText(b []byte) (text string, rest []byte) {
+	short, rest := appendReplyText(nil, b)
+	return string(short), rest
+}
+
+// appendReplyText appends the result of replyText to dst.
+func appendReplyText(dst, b []byte) (text, rest []byte) {
 	kind, n, rest, _ := resp.CutHead(b)
-	switch line := string(b[:len(b)-len(rest)-2]); {
+	switch line := b[:len(b)-len(rest)-2]; {
 	case kind == '-':
-		return line, rest
+		return append(dst, line...), rest
 	case kind == '+' || kind == ':':
-		return line[1:], rest
+		return append(dst, line[1:]...), rest
 	case n < 0:
-		return "nil", rest
+		return append(dst, "nil"...), rest
 	case kind == '$':
-		return string(rest[:n]), rest[n+2:]
+		return append(dst, rest[:n]...), rest[n+2:]
 	}
-	parts := make([]string, n)
-	for i := range parts {
-		parts[i], rest = replyText(rest)
+	dst = append(dst, '[')
+	for i := range n {
+		if i > 0 {
+			dst = append(dst, ' ')
+		}
+		dst, rest = appendReplyText(dst, rest)
 	}
-	return arrayText(parts), rest
+	return append(dst, ']'), rest
 }
 
 func arrayText(parts []string) string { return "[" + strings.Join(parts, " ") + "]" }
