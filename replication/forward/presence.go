@@ -82,6 +82,9 @@ func (m *Mux) ping(node uint16, now int64) {
 
 // checkOrigins sends the pings that are due.
 func (m *Mux) checkOrigins() {
+	if len(m.origins) == 0 {
+		return
+	}
 	now := m.o.Now()
 	for _, node := range slices.Sorted(maps.Keys(m.origins)) {
 		if o := m.origins[node]; now-o.pingedAt >= pingEvery {

@@ -25,7 +25,9 @@ type statsNode struct{ *Node }
 func (n statsNode) Now() int64 { return n.Clock.Now() }
 
 func (n statsNode) Members() (self stats.Member, peers []stats.Member) {
-	for _, m := range n.Peers.Members() {
+	members := n.Peers.Members()
+	peers = make([]stats.Member, 0, len(members))
+	for _, m := range members {
 		if link := n.Peers.Links.State(m.ID); link.Up && !m.Suspect {
 			peers = append(peers, stats.Member{ID: m.ID, Session: link.Session, Leaving: m.Leaving})
 		}

@@ -19,6 +19,7 @@ type Table struct {
 	byID    *index.Index
 	byEnd   tree.Of[*Job]
 	byUntil tree.Of[*Job]
+	next    *Job // the first in byUntil, which each change of the shard asks for
 	holes   memory.Holes
 }
 
@@ -102,12 +103,14 @@ func (t *Table) SetEnd(f *Job, end *wire.End, until int64) {
 func (t *Table) list(f *Job) {
 	t.byEnd.Set(f)
 	t.byUntil.Set(f)
+	t.next, _ = t.byUntil.Min()
 	f.countMemory(t.holes.Allocated)
 }
 
 func (t *Table) unlist(f *Job) {
 	t.byEnd.Delete(f)
 	t.byUntil.Delete(f)
+	t.next, _ = t.byUntil.Min()
 	f.countMemory(t.holes.Freed)
 }
 
@@ -118,10 +121,7 @@ func (t *Table) Oldest() *Job {
 }
 
 // NextToExpire returns the job whose time is over first, or nil.
-func (t *Table) NextToExpire() *Job {
-	f, _ := t.byUntil.Min()
-	return f
-}
+func (t *Table) NextToExpire() *Job { return t.next }
 
 // AppendBetween appends the handles of the jobs whose ids have a Sum from low to high.
 func (t *Table) AppendBetween(handles []uint32, low, high uint32) []uint32 {

@@ -36,12 +36,15 @@ func (p *Peers) newLinks(o *Options) Links {
 // Link returns the state of the link to a peer.
 func (p *Peers) Link(peer uint16) replication.LinkState { return p.Links.State(p.Index.ID(peer)) }
 
+// smallFrame is the size in bytes that most messages of Send fit in.
+const smallFrame = 64
+
 // Send posts a message to some peers, and reports whether all links have taken it. If wait is not nil, the message waits for it.
 func (p *Peers) Send(to nodeset.Set, kind wire.Kind, encode func([]byte) []byte, wait replication.LogWait) bool {
 	if to.Empty() {
 		return true
 	}
-	frame, taken := replication.AppendFrame(nil, byte(kind), encode), true
+	frame, taken := replication.AppendFrame(make([]byte, 0, smallFrame), byte(kind), encode), true
 	for number := range to.Each {
 		taken = p.Links.Post(p.Index.ID(number), frame, wait) && taken
 	}
@@ -106,11 +109,11 @@ func (p *Peers) Linking(now int64) nodeset.Set {
 	defer p.mu.Unlock()
 	v := p.view.Load()
 	linking := v.Restarted.And(v.Responsive())
-	for id, m := range p.members {
+	for _, m := range p.ordered {
 		if now >= max(m.timeoutFrom, m.heardAt)+LinkWait {
 			continue
 		}
-		if peer, _ := p.senders.Load().Get(&id); !v.Responsive().Has(m.number) || !m.hasOpened(peer.session.Load()) {
+		if peer, _ := p.senders.Load().Get(&m.id); !v.Responsive().Has(m.number) || !m.hasOpened(peer.session.Load()) {
 			linking = linking.With(m.number)
 		}
 	}

@@ -115,7 +115,7 @@ type Peers struct {
 	members    map[nodeset.ID]*member
 	ordered    []*member // by number, so that simulations are repeatable; Set replaces it
 	zones      store.Zones
-	described  []Member         // of the latest Draft
+	draft      Draft            // the result of Observe
 	reports    []verdict.Report // the result of reportsOn
 	viewTime   int64            // when Observe ran last, ms
 	awakeSince int64            // when this process last stood still, ms

@@ -55,10 +55,10 @@ func describe(list []Member, members []*member) []Member {
 	return list
 }
 
-// Draft is a view that still lacks the result of the election, with the facts for that.
+// Draft is a view that still lacks the result of the election, with the facts for that. It is valid until the next Observe.
 type Draft struct {
 	View       *store.View
-	Members    []Member      // in the order of their numbers; valid until the next Observe
+	Members    []Member      // in the order of their numbers
 	Contacts   wire.Contacts // what this node reports about them
 	Voters     quorum.Voters
 	VotersText string
@@ -86,7 +86,11 @@ func (p *Peers) Observe(now int64, statusOf func(nodeset.ID) *wire.Lead) *Draft 
 	p.learnVoters(now, members)
 	p.judgePeers(now, members)
 	v := &store.View{Complete: p.Self.complete.Load(), Leaving: p.Self.Leaving(), Ending: p.Self.Ending(), ByMajority: mj.required, Zones: p.zones}
-	d := &Draft{View: v, Contacts: p.report.contacts, Voters: mj.voters, VotersText: mj.text, peers: p, members: members, resets: mj.resets}
+	d := &p.draft
+	*d = Draft{
+		View: v, Members: d.Members, Contacts: p.report.contacts, Voters: mj.voters, VotersText: mj.text,
+		peers: p, members: members, resets: mj.resets,
+	}
 	v.NeedsLeavers = p.needsLeavers()
 	for _, m := range members {
 		m.addVerdict(now, v)
@@ -94,8 +98,7 @@ func (p *Peers) Observe(now int64, statusOf func(nodeset.ID) *wire.Lead) *Draft 
 		d.addLink(now, m)
 	}
 	v.Minority = p.countVotes(now, members)
-	p.described = describe(p.described, members)
-	d.Members = p.described
+	d.Members = describe(d.Members, members)
 	return d
 }
 

@@ -65,6 +65,10 @@ func (c *Cluster) Total(name string) Queue {
 func (c *Cluster) TakeQuotaChanges() []string {
 	c.mu.Lock()
 	changed := c.quotas
+	if len(changed) == 0 {
+		c.mu.Unlock()
+		return nil
+	}
 	c.quotas = map[string]bool{}
 	c.mu.Unlock()
 	return slices.Sorted(maps.Keys(changed)) // simulations must be repeatable
