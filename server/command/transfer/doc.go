@@ -6,4 +6,5 @@
 //	export_parts.go   what each node does for a page
 //	import*.go        IMPORT, and the jobs in it
 //	other*.go         settings, schedules, pauses, lists, kept results and keys, in both directions
+//	rights.go         what the user may export and import
 package transfer

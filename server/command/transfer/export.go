@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"fmt"
 
-	"github.com/disqo/disqo/server/acl"
 	"github.com/disqo/disqo/server/dump"
 	"github.com/disqo/disqo/server/internal/arg"
 	"github.com/disqo/disqo/server/internal/fault"
@@ -32,21 +31,16 @@ func exportLimits(s *session.Session) {
 	if !s.Access.User().Every() {
 		limits = append(limits, "it has only the queues that the user may access")
 	}
-	if !exportMayRun(s, "qget") {
+	if !mayRun(s, "qget") {
 		limits = append(limits, "it has no queue settings, which need QGET")
 	}
-	if !exportMayRun(s, "schedules") {
+	if !mayRun(s, "schedules") {
 		limits = append(limits, "it has no schedules, which need SCHEDULES")
 	}
 	s.Reply.Array(len(limits))
 	for _, limit := range limits {
 		s.Reply.BulkString(limit)
 	}
-}
-
-func exportMayRun(s *session.Session, command string) bool {
-	right, _ := acl.RightFor(command, "")
-	return s.Access.User().May(right)
 }
 
 func export(s *session.Session, args [][]byte) error {
@@ -116,7 +110,7 @@ const exportCursorFormat = "%x-%x-%s"
 
 // exportJobs returns the lines of one page, and the next cursor. selection has the options MATCH and STATE.
 func exportJobs(s *session.Session, q *session.FanOut, cursor string, selection [][]byte) (lines []byte, next string, err error) {
-	if !exportMayRun(s, "jscan") {
+	if !mayRun(s, "jscan") {
 		return nil, "", errExportRight
 	}
 	p := exportPage{q: q, selection: selection, bytes: max(1, min(exportPageBytes, s.Out.ReplyLimit()/exportEscapes))}

@@ -6,7 +6,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/disqo/disqo/server/acl"
 	"github.com/disqo/disqo/server/command/fanout"
 	"github.com/disqo/disqo/server/command/newjob"
 	"github.com/disqo/disqo/server/dump"
@@ -15,7 +14,6 @@ import (
 	"github.com/disqo/disqo/server/node/ask"
 	"github.com/disqo/disqo/server/resp"
 	"github.com/disqo/disqo/server/session"
-	"github.com/disqo/disqo/server/session/access"
 	"github.com/disqo/disqo/store/jobkind"
 	"github.com/disqo/disqo/store/nodeset"
 )
@@ -86,23 +84,14 @@ func (c *importCall) checkJob(it *importItem) error {
 	case it.Kind == jobkind.Element:
 		command = "rpush"
 	}
-	err := c.checkRight(command)
+	err := checkRight(c.s, command)
 	if err == nil && it.State == dump.Dead {
-		err = c.checkRight("bury")
+		err = checkRight(c.s, "bury")
 	}
 	if err != nil {
 		return err
 	}
 	return c.checkQueueAndSize(it)
-}
-
-func (c *importCall) checkRight(command string) error {
-	u := c.s.Access.User()
-	if right, _ := acl.RightFor(command, ""); u.May(right) {
-		return nil
-	}
-	c.s.Access.LogRefused(acl.ReasonCommand, u.Name, command)
-	return fault.Reply(access.NoCommandPermission(u, command))
 }
 
 func (c *importCall) checkQueueAndSize(it *importItem) error {

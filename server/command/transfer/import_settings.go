@@ -1,7 +1,6 @@
 package transfer
 
 import (
-	"github.com/disqo/disqo/server/acl"
 	"github.com/disqo/disqo/server/config/rules"
 	"github.com/disqo/disqo/server/session"
 )
@@ -21,8 +20,7 @@ func rememberSetting(s *session.Session, setting *rules.Setting) {
 
 // markExempt marks the jobs whose queues have the same settings as in the import.
 func markExempt(s *session.Session, jobs []*importItem) {
-	qset, _ := acl.RightFor("qset", "")
-	if len(s.ImportedSettings) == 0 || !s.Access.User().May(qset) { // the connection may have changed its user
+	if len(s.ImportedSettings) == 0 || !mayRun(s, "qset") { // the connection may have changed its user
 		return
 	}
 	book, same := s.Node.Rules.Book(), map[*rules.Setting]bool{nil: false}

@@ -72,7 +72,7 @@ func exportOther(s *session.Session, q *session.FanOut, sel *dump.Selector, curs
 // gather unites the pages of all nodes. The result is empty if the states or the user's rights exclude the section.
 func (section otherSection) gather(s *session.Session, q *session.FanOut, sel *dump.Selector, from []byte) (page otherPage, err error) {
 	byState := dump.Selector{States: sel.States}
-	if !exportMayRun(s, section.shownBy) || !byState.Selects(&dump.Record{Type: section.typ}) {
+	if !mayRun(s, section.shownBy) || !byState.Selects(&dump.Record{Type: section.typ}) {
 		return page, nil
 	}
 	if section.replicated {

@@ -6,7 +6,6 @@ import (
 	"math"
 	"slices"
 
-	"github.com/disqo/disqo/server/acl"
 	"github.com/disqo/disqo/server/command/fanout"
 	"github.com/disqo/disqo/server/command/newjob"
 	"github.com/disqo/disqo/server/config/rules"
@@ -15,7 +14,6 @@ import (
 	"github.com/disqo/disqo/server/internal/fault"
 	"github.com/disqo/disqo/server/node/admission"
 	"github.com/disqo/disqo/server/session"
-	"github.com/disqo/disqo/server/session/access"
 	"github.com/disqo/disqo/store"
 	"github.com/disqo/disqo/store/settings"
 	"github.com/disqo/disqo/store/unique"
@@ -122,11 +120,10 @@ func otherMadeBy(r *dump.Record) string {
 // checkOther returns an error if a record is wrong or forbidden. isNew is false for settings and schedules that exist.
 func checkOther(s *session.Session, r *dump.Record) (isNew bool, err error) {
 	u, name, cfg := s.Access.User(), r.StoreName(), s.Config.Get()
-	right, command := acl.RightFor(otherMadeBy(r), "")
+	if err := checkRight(s, otherMadeBy(r)); err != nil {
+		return false, err
+	}
 	switch {
-	case !u.May(right):
-		s.Access.LogRefused(acl.ReasonCommand, u.Name, command)
-		return false, fault.Reply(access.NoCommandPermission(u, command))
 	case !u.Queue(string(name)):
 		return false, fault.Reply(s.Access.RefuseQueue(u, "the queue", name))
 	case r.Type == dump.Settings:
