@@ -29,7 +29,7 @@ var rules = map[string]*Rule{
 	"qpurge":     {Name: "QPURGE", counts: "jobs deleted"},
 	"deljob":     {Name: "DELJOB", counts: "jobs deleted", when: namesSeveralJobs},
 	"import":     {Name: "IMPORT", hides: isImportedChunk},
-	"export":     {Name: "EXPORT", when: beginsExport, hasJobs: true},
+	"export":     {Name: "EXPORT", when: exportsPage, hasJobs: true},
 	"kick":       {Name: "KICK", counts: "jobs kicked", routine: true},
 	"pause":      {Name: "PAUSE", when: changesPause},
 	"qset":       {Name: "QSET"},
@@ -87,7 +87,8 @@ func changesCluster(args [][]byte) bool {
 	return setsLeaving || subcommands("MEET", "FORGET", "RESET", "RECOVER")(args)
 }
 
-func beginsExport(args [][]byte) bool { return len(args) > 2 && string(args[2]) == "0" }
+// exportsPage covers every cursor, because a client need not begin with 0.
+func exportsPage(args [][]byte) bool { return len(args) > 2 }
 
 func expiresAtOnce(args [][]byte) bool {
 	n, ok := arg.StrictInt(args[2])

@@ -169,3 +169,12 @@ func TestOtherRecordsOfAllNodesAreMerged(t *testing.T) {
 	require.Len(t, merged, 3)
 	require.Contains(t, merged[2], `"pause":"all"`)
 }
+
+func TestExportFromAnyCursorIsAudited(t *testing.T) {
+	srv, log := servertest.StartLogged(t)
+	c := srv.Dial(t)
+	c.Job("mail", "private")
+	require.Contains(t, c.Do("EXPORT", "JOBS", "0-1-x"), "private")
+	require.Contains(t, log.String(), `command="EXPORT JOBS 0-1-x" result=OK`)
+	require.NotContains(t, log.String(), "private")
+}
