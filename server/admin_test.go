@@ -208,6 +208,11 @@ func TestPortInUse(t *testing.T) {
 	require.NoError(t, err)
 	_, err = newBroker(t, nil, "--bind", "127.0.0.1", "--port", port, "--dir", t.TempDir())
 	require.ErrorContains(t, err, "stop the program that has it, or choose another with --port")
+
+	_, other, err := net.SplitHostPort(servertest.Start(t).Addr)
+	require.NoError(t, err)
+	_, err = newBroker(t, nil, "--bind", "127.0.0.1", "--port", port, "--sentinel-port", other, "--dir", t.TempDir())
+	require.ErrorContains(t, err, "--sentinel-port", "it is opened before the data port")
 }
 
 func TestUnixSocket(t *testing.T) {

@@ -10,7 +10,7 @@ import (
 
 var errSentinelAlone = errors.New("sentinel-port sends clients to port or tls-port: set one of them")
 
-// listenSentinel opens the sockets of sentinel-port. They use TLS if the node has a port for TLS clients.
+// listenSentinel opens the sockets of sentinel-port.
 func (s *Server) listenSentinel(cfg *config.Config) (err error) {
 	if cfg.SentinelPort == 0 {
 		return nil
@@ -18,21 +18,17 @@ func (s *Server) listenSentinel(cfg *config.Config) (err error) {
 	if s.sentinelCommands, err = command.NewSentinel(); err != nil {
 		return err
 	}
-	if s.sentinelListeners, s.Sentinel.Port, err = listenTCP(cfg.Bind, cfg.SentinelPort, "sentinel-port"); err != nil {
-		return err
-	}
-	if s.certs != nil {
-		for i, l := range s.sentinelListeners {
-			s.sentinelListeners[i] = tlsListener{l, s.certs.Server()}
-		}
-	}
-	return nil
+	s.sentinelListeners, s.Sentinel.Port, err = listenTCP(cfg.Bind, cfg.SentinelPort, "sentinel-port")
+	return err
 }
 
 // serveSentinel accepts clients on sentinel-port. It does not wait until the AOF is loaded, because a client that waits
-// here does not ask the next sentinel.
+// here does not ask the next sentinel. The port uses TLS if the node has a port for TLS clients.
 func (s *Server) serveSentinel() {
 	for _, l := range s.sentinelListeners {
+		if s.certs != nil {
+			l = tlsListener{l, s.certs.Server()}
+		}
 		s.Go(func() { s.accept(l, s.admitTo(s.sentinelCommands)) })
 		s.Go(func() { s.closeAtEnd(l) })
 	}

@@ -125,10 +125,11 @@ func (s *Server) open(cfg *config.Config) error {
 	if err := s.OpenNode(cfg); err != nil {
 		return err
 	}
-	if err := s.listen(cfg); err != nil {
+	// A client that has waited for the data port must find the sentinel port open.
+	if err := s.listenSentinel(cfg); err != nil {
 		return err
 	}
-	if err := s.listenSentinel(cfg); err != nil {
+	if err := s.listen(cfg); err != nil {
 		return err
 	}
 	if err := s.listenBeanstalk(cfg); err != nil {
