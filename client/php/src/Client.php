@@ -250,7 +250,7 @@ final class Client
                 return $e->mayHaveRun() ? $e : throw $e;
             }
         };
-        $reply = $this->failover->run($call, patience: min($limit, self::ANSWER_TIME));
+        $reply = $this->failover->run($call, repeatFor: min($limit, self::ANSWER_TIME));
         return $reply instanceof Refused ? throw $reply : $reply;
     }
 
@@ -375,7 +375,7 @@ final class Client
     private function await(Closure $command): mixed
     {
         try {
-            return $this->failover->run($command, worker: true, patience: Backoff::FIRST_PAUSE);
+            return $this->failover->run($command, worker: true, repeatFor: Backoff::FIRST_PAUSE);
         } catch (Refused $e) {
             throw $e->isTransient() || $e->mayHaveRun() ? new Unreachable($e->getMessage(), 0, $e) : $e;
         }

@@ -26,14 +26,14 @@ final class Failover
      * @param Closure(Node): mixed $command
      * @param bool $repeat whether the command may run twice
      * @param bool $worker whether a node that lacks memory or disk space is passed over
-     * @param float $patience seconds for which the command is repeated at a healthy node that cannot run it yet
+     * @param float $repeatFor seconds for which the command is repeated at a healthy node that cannot run it yet
      * @param float $limit the longest wait for a new connection, in seconds
      */
     public function run(
         Closure $command,
         bool $repeat = true,
         bool $worker = false,
-        float $patience = 0.0,
+        float $repeatFor = 0.0,
         float $limit = INF,
     ): mixed {
         $repeatable = [Remedy::RepeatHere, ...($repeat ? [Remedy::RepeatWithKey] : [])];
@@ -50,7 +50,7 @@ final class Failover
             }
             $isLastResort = $node === end($nodes) && $node->expectedId === null;
             $greeting = min($limit, max($this->connectTimeout, $isLastResort ? Client::ANSWER_TIME : 0));
-            $until = $refused === null ? Clock::now() + $patience : $until;
+            $until = $refused === null ? Clock::now() + $repeatFor : $until;
             try {
                 $attempt = fn (): mixed => $this->at($node, $command, $repeat, $greeting);
                 return Backoff::repeat($attempt, $repeatsHere, $until);
