@@ -81,7 +81,8 @@ func (u *undo) drain(p *proc, list bool) {
 	}
 }
 
-func (u *undo) run(role, fault, deletion, meanwhile string, list bool) {
+// start starts the nodes, and chooses one with a role to be away.
+func (u *undo) start(role string) {
 	u.profile.logs = 1
 	u.startNodes()
 	u.advance(firstRound)
@@ -92,14 +93,24 @@ func (u *undo) run(role, fault, deletion, meanwhile string, list bool) {
 		u.away = followers[0]
 	}
 	require.True(u.t, u.away.logged)
-	lines := u.fill(list)
-	back := u.now + minute
+}
+
+// leave takes that node away for a minute, and returns when it will be back.
+func (u *undo) leave(fault string) (back int64) {
+	back = u.now + minute
 	if fault == "killed" {
 		u.faults.kill(u.away, minute)
 	} else {
 		u.faults.freeze(u.away, minute)
 	}
 	u.advance(u.now + 8*second)
+	return back
+}
+
+func (u *undo) run(role, fault, deletion, meanwhile string, list bool) {
+	u.start(role)
+	lines := u.fill(list)
+	back := u.leave(fault)
 	u.deleteAndImport(deletion, lines)
 	u.advance(u.now + 2*second)
 	switch meanwhile {
@@ -134,6 +145,54 @@ func TestImportWhileAHolderIsAway(t *testing.T) {
 						u := &undo{side: newSide(Options{Seed: 1}, rand.New(rand.NewPCG(1, 1)), nodes), t: t}
 						defer u.endCoroutines()
 						u.recoverPanics(func() { u.run(role, fault, deletion, meanwhile, kind == "list") })
+						require.Nil(t, u.failure)
+					})
+				}
+			}
+		}
+	}
+}
+
+// outliveExpiry imports a list that had an EXPIRE of some seconds when the node left.
+func (u *undo) outliveExpiry(role, fault, then string, seconds int64, list bool) {
+	u.start(role)
+	lines := u.fill(list)
+	require.Equal(u.t, "1", u.do(u.here, "EXPIRE", "q", fmt.Sprint(seconds)))
+	u.advance(u.now + second)
+	back := u.leave(fault)
+	u.deleteAndImport("DEL q", lines)
+	u.advance(u.now + 2*second)
+	if then != "idle" {
+		downtime := int64(second)
+		if then == "alone" { // the returning node leads before the others are back
+			downtime = back + 20*second - u.now
+		}
+		for _, p := range without(u.procs, u.away) {
+			u.faults.kill(p, downtime)
+		}
+	}
+	u.advance(back + minute)
+	require.Equal(u.t, fmt.Sprint(undoneJobs), u.do(u.here, "LLEN", "q"))
+	require.Equal(u.t, "-1", u.do(u.here, "TTL", "q"))
+	if list {
+		u.do(u.here, "IMPORT", "RECORDS", `{"type":"list","queue":"q","ttl_ms":3600000}`+"\n")
+		require.Equal(u.t, "1", u.do(u.here, "PERSIST", "q"), "the saved EXPIRE can still be imported")
+	}
+	u.drain(u.away, list)
+}
+
+// The node that returns remembers the EXPIRE of the deleted list. That time passes before or after its return.
+func TestImportOutlivesAnOldExpiry(t *testing.T) {
+	t.Parallel()
+	for _, list := range []bool{true, false} {
+		for _, away := range []string{"killed follower", "killed leader", "frozen leader"} {
+			for _, seconds := range []int64{40, 100} {
+				for _, then := range []string{"idle", "restarted", "alone"} {
+					t.Run(fmt.Sprintf("list=%t,%s,%d,%s", list, away, seconds, then), func(t *testing.T) {
+						fault, role, _ := strings.Cut(away, " ")
+						u := &undo{side: newSide(Options{Seed: 1}, rand.New(rand.NewPCG(1, 1)), 3), t: t}
+						defer u.endCoroutines()
+						u.recoverPanics(func() { u.outliveExpiry(role, fault, then, seconds, list) })
 						require.Nil(t, u.failure)
 					})
 				}

@@ -52,6 +52,17 @@ func (s *Shard) noteEarlierEnd(now int64, from uint16, id *jobid.ID, fx *model.E
 	}
 }
 
+// overruleEarlierExpiry is called when an import has added a job. A node that is away may have an earlier copy in a list that expires,
+// and the common id would make that time count for the new list. So the import leaves a later stamp, as PERSIST does.
+func (s *Shard) overruleEarlierExpiry(now int64, h uint32, fx *model.Effects) {
+	q := s.JobQueue(s.Slot(h))
+	if q.HasExpiry() || s.View().Members().In(s.View().Responsive()) {
+		return
+	}
+	s.StampImport(q, h, fx)
+	s.sendExpiryAfter(now, h, s.Others(h), fx)
+}
+
 // shareImport tells a node when a job was imported, if it shows a copy that it has not confirmed.
 func (s *Shard) shareImport(h uint32, node uint16, fx *model.Effects) {
 	if s.IsImported(h) && s.Slot(h).Retry() > 0 && !s.Confirmed(h).Has(node) {

@@ -111,7 +111,7 @@ func (s *Shard) RestoreListMode(now int64, name []byte, m queues.Mode, fx *model
 	default:
 		changed = s.SetFilledBy(now, name, 0, fx)
 	}
-	if m.ExpiryLeft > 0 && !q.HasExpiry() {
+	if m.ExpiryLeft > 0 && s.TakesSavedExpiry(q) {
 		if m.IDSum != 0 && m.IDSum != s.IDSum(q) {
 			return false
 		}

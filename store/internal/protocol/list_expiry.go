@@ -26,6 +26,7 @@ type expiredLists struct {
 type expiredList struct {
 	stamp   int64 // of the expiry time that has passed
 	ids     []jobid.ID
+	cutoff  wire.Cutoff // spares the jobs that were imported again since
 	heard   nodeset.Set // nodes that were gathered since, and knew of no later change
 	untold  nodeset.Set // holders that may still have the jobs
 	telling nodeset.Set // those of them that are being told,
@@ -62,6 +63,7 @@ func (s *Shard) expireJob(now int64, h uint32, q *queues.Queue, fx *model.Effect
 		list.heard = s.gatheredHolders(now)
 		s.AccountOther(expiredJobCost)
 	}
+	list.cutoff = max(list.cutoff, s.CutoffOf(h))
 	list.telling = nodeset.Set{} // begin again: the job may have other holders
 	s.CountEvent(q, queues.EventPurged)
 	s.dropExpired(now, h, list, fx)
@@ -184,7 +186,7 @@ func (s *Shard) tellExpiredList(now int64, name string, list *expiredList, fx *m
 		if s.Lives(id) { // one of them has handed it over
 			s.dropExpired(now, s.Handle(id), list, fx)
 		}
-		s.sendAfterAOF(list.telling, &wire.DelJob{ID: *id, Deleted: true, FreeKey: true}, fx)
+		s.sendAfterAOF(list.telling, &wire.DelJob{ID: *id, Deleted: true, FreeKey: true, Cutoff: list.cutoff}, fx)
 	}
 	told := list.telling
 	list.untold, list.telling = list.untold.Minus(told), nodeset.Set{}

@@ -52,14 +52,14 @@ func (s *Shard) sendList(now int64, q *queues.Queue, element jobid.ID, to nodese
 }
 
 // sendExpiryAfter is called after a job was sent to nodes, which may have had none of its list. The leader must also hear of a
-// PERSIST that it has missed. The phase of a list travels the same way.
+// PERSIST that it has missed, and every holder needs the stamp of an import. The phase of a list travels the same way.
 func (s *Shard) sendExpiryAfter(now int64, h uint32, to nodeset.Set, fx *model.Effects) {
 	j := s.Slot(h)
 	q := s.JobQueue(j)
 	if !q.HasExpiry() && !q.IsProvisional() {
 		return
 	}
-	if toLeader := to.Len() == 1 && s.Follows(to.At(0)); toLeader || q.ExpiresAt() != 0 || q.IsProvisional() {
+	if toLeader := to.Len() == 1 && s.Follows(to.At(0)); toLeader || q.ExpiresAt() != 0 || q.IsProvisional() || s.IsImported(h) {
 		s.sendList(now, q, *j.ID(), to, fx)
 	}
 }

@@ -171,9 +171,12 @@ func (s *Shard) addRestored(now int64, spec *model.Spec, fx *model.Effects) (wai
 	purged := s.Settings().QueueOf(string(spec.Queue)).Purged
 	s.createAfterMillis(slices.Max(purged[:]))
 	q, waits, err := s.add(now, spec, fx)
-	switch h := s.Handle(&spec.ID); {
-	case err != nil:
+	if err != nil {
 		return false, err
+	}
+	h := s.Handle(&spec.ID)
+	s.overruleEarlierExpiry(now, h, fx)
+	switch {
 	case s.Slot(h).State() == table.StateWaitRepl: // endWaitRepl goes on
 		return waits, nil
 	case table.IsDead(s.Generation(h)):

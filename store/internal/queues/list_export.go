@@ -60,6 +60,19 @@ func (s *Registry) RestoreStack(q *Queue, tail model.Side) bool {
 	return true
 }
 
+// StampImport records that the queue of an imported job had no expiry time just before the import.
+func (s *Registry) StampImport(q *Queue, h uint32, fx *model.Effects) {
+	s.storeExpiry(q, 0, s.ImportedAt(h)-1, fx)
+}
+
+// TakesSavedExpiry reports whether a list has no expiry time, and no client has removed one since its import. It must have a queued job.
+func (s *Registry) TakesSavedExpiry(q *Queue) bool {
+	if !q.HasExpiry() {
+		return true
+	}
+	return q.ExpiresAt() == 0 && q.ExpiryStamp() < s.ImportedAt(q.Queued(0))
+}
+
 // JobsOfExpiredLists returns how many jobs the lists have whose expiry time has come.
 func (s *Registry) JobsOfExpiredLists(now int64) (jobs int) {
 	if s.expiries.next == 0 {
