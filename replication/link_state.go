@@ -13,6 +13,7 @@ type LinkState struct {
 	Pong     int64         // ms: last answer of the peer (see link_oneway.go), 0 if there was none
 	RTT      time.Duration // of the last answer
 	Outbox   int           // bytes that wait to be sent
+	Delayed  bool          // the peer is behind with reading bulk, although the window may have room
 	Session  uint64        // identifies the link; the peer's Receive gets the same number. 0 without a link
 	Boot     uint64        // identifies the peer's process, see Hello; 0 without a link
 	Kinds    uint8         // the highest frame type that the peer knows, see Hello; 0 without a link
@@ -39,6 +40,7 @@ func (l *Links) State(id nodeset.ID) LinkState {
 	p.mu.Unlock()
 	if k := p.link.Load(); k != nil && !oneWay {
 		s.Up, s.Session, s.Outbox, s.Boot, s.Kinds = true, k.session, int(k.out.size()), k.boot, k.kinds
+		s.Delayed = k.out.isDelayed()
 	} else {
 		s.Refused = p.refused.Load()
 	}

@@ -17,6 +17,8 @@ const (
 
 	// The window has the bytes of the present period and of the one before, so bulk delays a ping by less than a second.
 	windowPeriod = 400 // ms
+	// A link is delayed if more than this fraction of the window is unread. A new frame then waits for 50 to 100 ms.
+	delayedShare = 8
 	// If nobody has asked for room for so long, the link stops asking for receipts.
 	windowIdle = 2000 // ms
 
@@ -47,6 +49,14 @@ func (o *outbox) room() int64 {
 	}
 	w.turn(now)
 	return min(max(minWindow, w.recent+w.before), o.maxBytes/4) - (w.posted - w.read)
+}
+
+// isDelayed reports whether clients would notice the bulk that is unread. That is known only while somebody asks for room.
+func (o *outbox) isDelayed() bool {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	w := &o.window
+	return w.nextReceipt != noReceipts && w.posted-w.read > max(minWindow, (w.recent+w.before)/delayedShare)
 }
 
 // askForReceipt posts a ping with the present position. The caller holds mu.

@@ -7,15 +7,15 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// slowReader sends bulk as the window allows, to a peer that reads so many bytes in each millisecond. It returns how many bytes
+// slowReader sends bulk while mayPost is true, to a peer that reads so many bytes in each millisecond. It returns how many bytes
 // were read, and the most that were unread. The network takes any amount at once.
-func slowReader(t *testing.T, perMs, ms int) (read, maxUnread int) {
+func slowReader(t *testing.T, perMs, ms int, mayPost func(*outbox) bool) (read, maxUnread int) {
 	now := int64(1)
 	o := newOutbox(defaultOutboxBytes, func() int64 { return now })
 	bulk := AppendFrame(nil, FirstType, func(dst []byte) []byte { return append(dst, make([]byte, 10_000)...) })
 	var network []byte
 	for credit := 0; now < int64(ms); now += 10 {
-		for o.room() > 0 {
+		for mayPost(o) {
 			require.True(t, o.post(bulk, nil))
 		}
 		if o.size() > 0 {
@@ -40,10 +40,18 @@ func slowReader(t *testing.T, perMs, ms int) (read, maxUnread int) {
 func TestWindowFollowsThePeer(t *testing.T) {
 	t.Parallel()
 	for _, perMs := range []int{200, 1000, 10_000} {
-		read, unread := slowReader(t, perMs, 5000)
+		read, unread := slowReader(t, perMs, 5000, func(o *outbox) bool { return o.room() > 0 })
 		require.Greater(t, read, perMs*4500)
 		require.Less(t, unread, perMs*1000)
 	}
+}
+
+func TestBulkThatPausesAtADelayHardlyDelaysOtherFrames(t *testing.T) {
+	t.Parallel()
+	const perMs = 10_000
+	read, unread := slowReader(t, perMs, 5000, func(o *outbox) bool { return o.room() > 0 && !o.isDelayed() })
+	require.Greater(t, read, perMs*4500)
+	require.Less(t, unread, perMs*110)
 }
 
 func TestNoReceiptsWithoutBulk(t *testing.T) {

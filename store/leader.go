@@ -15,6 +15,11 @@ func (s *Shard) Offer(now, pos int64, n int, question *wire.Gather, ids []jobid.
 	return s.layers.Offer(now, pos, n, question, ids, fx)
 }
 
+// AppendSizes appends the sizes of the leader's queues of which this node holds at least so many jobs.
+func (s *Shard) AppendSizes(sizes []wire.QueueSize, least int) []wire.QueueSize {
+	return s.layers.AppendSizes(sizes, least)
+}
+
 // Wanted is called at the leader with ids that a follower offers. See [protocol.Shard.Wanted].
 func (s *Shard) Wanted(now int64, from uint16, ids, wanted []jobid.ID, fx *Effects) []jobid.ID {
 	return s.layers.Wanted(now, from, ids, wanted, fx)
@@ -26,8 +31,8 @@ func (s *Shard) SendWanted(now int64, ids []jobid.ID, fx *Effects) (done int) {
 }
 
 // Claim queues the elements of which the leader only holds a copy. See [protocol.Shard.Claim].
-func (s *Shard) Claim(now, pos int64, n int, fx *Effects) (next int64) {
-	return s.layers.Claim(now, pos, n, fx)
+func (s *Shard) Claim(now, pos int64, n int, stage wire.Stage, fx *Effects) (next int64) {
+	return s.layers.Claim(now, pos, n, stage, fx)
 }
 
 // ServeLists gives claimed elements to about n waiting consumers. See [protocol.Shard.ServeLists].
@@ -39,6 +44,9 @@ func (s *Shard) ServeLists(now int64, n int, fx *Effects) (more bool) {
 func (s *Shard) Yield(now int64, name []byte, keep bool, fx *Effects) (done bool) {
 	return s.layers.Yield(now, name, keep, fx)
 }
+
+// HoldsPlainJobs reports whether this node holds jobs of a queue whose kind the leader does not serve.
+func (s *Shard) HoldsPlainJobs(name []byte) bool { return s.layers.HoldsPlainJobs(name) }
 
 // HasMisplaced reports whether PassMisplaced may have something to do.
 func (s *Shard) HasMisplaced() bool { return s.layers.HasMisplaced() }

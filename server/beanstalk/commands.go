@@ -80,7 +80,9 @@ func (sv *Service) addCommands(commands *session.Commands) {
 		case reserve:
 			cmd.Timeout = func(args [][]byte, _ *config.Config) (int64, error) { return timeoutOfReserve(args), nil }
 		case pauseTube, statsTube, stats, listTubes: // they would see a later use or watch
-			cmd.Barrier = true
+			cmd.Barrier, cmd.NamesTube = true, row.verb == pauseTube || row.verb == statsTube
+		case reserveJob, deleteJob, release, bury, touch, kickJob, peek, statsJob:
+			cmd.JobNumber = jobIn
 		}
 		commands.AddTranslated(cmd)
 	}

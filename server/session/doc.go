@@ -63,6 +63,7 @@
 //
 //	routes.go         asks package route where a command or transaction runs
 //	requests.go       the line of requests; attempt.go has the context in which one runs
+//	ungathered.go     requests that wait because a new leader still gathers their queues
 //	starting.go       requests that wait for the settings of queues after a start
 //	queries.go        reads of queues that are no lists; key_listing.go finds the lists of other nodes
 //	forwarding.go     sends requests to the leader, and passes its replies on

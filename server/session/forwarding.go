@@ -97,7 +97,7 @@ func (s *Session) forward(r *request) bool {
 		return false
 	}
 	r.heldBack = idle && s.avoidsLeader(r)
-	if r.heldBack || s.forwarded != nil || !s.openStream(idle) {
+	if r.heldBack || s.forwarded != nil || !s.openStream(idle) || s.awaitsStage(r) {
 		return false
 	}
 	if l.late > 0 || !s.markPushes(r) { // a leader that is late gets no further work

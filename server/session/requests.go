@@ -127,6 +127,9 @@ func (s *Session) runIfGathered(r route.Route, cmd *Command, args, full [][]byte
 		return false
 	}
 	defer s.Broker.Node.Leader.Leave()
+	if ungathered := s.Node.Leader.Deferred(); ungathered != "" && s.usesAny(ungathered, cmd, full, s.tx) {
+		return false
+	}
 	if r == route.NeedsLeader {
 		if w := s.needsOf(r, cmd, full, s.tx); w.ListKeys || len(w.Queues)+len(w.Reads) > 0 {
 			return false
@@ -291,16 +294,24 @@ func (s *Session) tryRequest(r *request) bool {
 	if s.awaitsClientsNode(r) {
 		return false
 	}
-	if s.Node.Leader.Enter() {
+	leads := s.Node.Leader.Enter()
+	if leads {
 		defer s.Broker.Node.Leader.Leave()
+	}
+	ungathered := s.awaitsStage(r)
+	if leads && !ungathered {
 		return s.runWhenGathered(r)
 	}
 	r.round, r.query = nil, nil
-	if s.forwarded != nil {
+	if s.forwarded != nil && !leads {
 		return false
 	}
 	now, sick := s.Node.Clock.Now(), s.Sickness()
-	s.leader.requests.until = cmp.Or(s.Node.Leader.VacantSince(), now) + jobsGrace
+	since, refusal := cmp.Or(s.Node.Leader.VacantSince(), now), errNoLeader
+	if ungathered {
+		since, refusal = s.Node.Peers.View().TookOverAt, errGathering
+	}
+	s.leader.requests.until = since + jobsGrace
 	if r.route == route.NeedsLeader {
 		s.leader.requests.until += s.leaderWait() - jobsGrace
 	}
@@ -310,7 +321,7 @@ func (s *Session) tryRequest(r *request) bool {
 	case s.Node.Peers.Standalone(), r.route == route.PrefersLeader && s.givesUpOnLeader(over):
 		s.runRequest(r)
 	case over:
-		s.failRequest(string(errNoLeader))
+		s.failRequest(string(refusal))
 	case r.heldBack:
 		s.leader.requests.until = now + holdBackStep
 		return false

@@ -123,7 +123,8 @@ func (s *Session) addUpcoming(w *route.Needs) {
 			queues, _ := cmd.QueuesIn(args, cfg)
 			for _, name := range queues {
 				name = s.Access.FullName(name)
-				if repeated := string(name) == string(w.Queues[len(w.Queues)-1]); !repeated && u.Queue(string(name)) {
+				repeated := string(name) == string(w.Queues[len(w.Queues)-1])
+				if !repeated && !s.Node.Leader.Deferred().Has(name) && u.Queue(string(name)) {
 					w.AddQueue(s.Node.Leader, name)
 				}
 			}
@@ -142,7 +143,9 @@ func (s *Session) waitsInVain(w *waiter) bool {
 	}
 	args, _, _ := resp.CutCommand(w.words, nil)
 	queues, _ := w.cmd.QueuesIn(args, s.Config.Get())
-	return slices.ContainsFunc(queues, func(name []byte) bool { return book.For(s.Access.FullName(name)).Limited() })
+	isLimited := func(name []byte) bool { return book.For(s.Access.FullName(name)).Limited() }
+	isUngathered := func(name []byte) bool { return s.Node.Leader.Deferred().Has(s.Access.FullName(name)) }
+	return slices.ContainsFunc(queues, isLimited) && !slices.ContainsFunc(queues, isUngathered)
 }
 
 // Reroute implements rulebook.Rerouter. The session then asks waitsInVain.

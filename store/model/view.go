@@ -3,6 +3,7 @@ package model
 import (
 	"github.com/disqo/disqo/store/jobid"
 	"github.com/disqo/disqo/store/nodeset"
+	"github.com/disqo/disqo/store/wire"
 )
 
 // View is what is known of the other nodes at a moment. It does not change after a shard got it.
@@ -68,6 +69,10 @@ type View struct {
 	Starting   bool     // this node has just started, and the leader may not know it yet
 	FirstRound uint64   // queues that the leader has gathered in earlier rounds must be gathered again
 
+	// Deferred has the large queues that the leader still has to gather before it serves them to this node. It is empty unless the
+	// role is Leader or Follower.
+	Deferred wire.QueueSet
+
 	GatheredRules uint64 // the leader knows all leases of queues whose rules have up to this Revision
 	TookOverAt    int64  // when the role or the term of this node last changed, in milliseconds
 }
@@ -80,6 +85,17 @@ func (v *View) Responsive() nodeset.Set { return v.Ready.Or(v.Congested) }
 
 // Available returns the peers that stay in the cluster, and whose link answers and has room.
 func (v *View) Available() nodeset.Set { return v.Ready.And(v.Reachable) }
+
+// RoleFor returns the role of this node as far as one queue is concerned.
+func (v *View) RoleFor(queue string) Role {
+	switch {
+	case !v.Deferred.Has([]byte(queue)):
+		return v.Role
+	case v.Role.Leads():
+		return Elect
+	}
+	return Joining
+}
 
 // OpensLimiter reports whether this node delivers the jobs of a queue with limits.
 func (v *View) OpensLimiter(r *Rules) bool {

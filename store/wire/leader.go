@@ -36,9 +36,13 @@ type Lead struct {
 	Contacts  Contacts
 	Voters    string // the nodes whose majority it needs, as package quorum writes them; "": none
 
-	// These two depend on the receiver.
-	Serves bool // the sender leads, has the receiver's elements, and takes its commands
-	Asks   bool // the sender needs the receiver's LEAD
+	KnowsStages bool // it can offer its queues in stages; version 0.4 cannot
+	HasBacklog  bool // it holds too many jobs for the first stage
+
+	// These depend on the receiver.
+	Serves   bool     // the sender leads, has the receiver's elements, and takes its commands
+	Asks     bool     // the sender needs the receiver's LEAD
+	Deferred QueueSet // the exceptions to Serves: queues that a later stage gathers
 }
 
 const (
@@ -48,20 +52,27 @@ const (
 	leadAsks
 	leadSlow
 	leadReports // contacts and voters follow
+	leadKnowsStages
+	leadHasBacklog
 )
 
 // Append appends the encoding: leader 20 | term 8 | started 8 | followers 2 | fitness 1 | flags 1 | length 4 | contacts |
-// length 4 | voters. Without contacts and voters, it ends after the flags.
+// length 4 | voters | length 4 | deferred. Without deferred queues it ends after the voters, and without all three after the flags.
 func (m *Lead) Append(dst []byte) []byte {
 	dst = le.AppendUint64(le.AppendUint64(append(dst, m.Leader[:]...), uint64(m.Term)), uint64(m.Started))
 	flags := bit(m.Searching, leadSearching) | bit(m.Serves, leadServes) | bit(m.Asks, leadAsks) | bit(m.Slow, leadSlow)
-	flags |= bit(m.Contacts != "" || m.Voters != "", leadReports)
+	flags |= bit(m.Contacts != "" || m.Voters != "" || m.Deferred != "", leadReports)
+	flags |= bit(m.KnowsStages, leadKnowsStages) | bit(m.HasBacklog, leadHasBacklog)
 	dst = append(le.AppendUint16(dst, m.Followers), byte(m.Fitness), flags)
 	if flags&leadReports == 0 {
 		return dst
 	}
 	dst = append(le.AppendUint32(dst, uint32(len(m.Contacts))), m.Contacts...)
-	return append(le.AppendUint32(dst, uint32(len(m.Voters))), m.Voters...)
+	dst = append(le.AppendUint32(dst, uint32(len(m.Voters))), m.Voters...)
+	if m.Deferred == "" {
+		return dst
+	}
+	return m.Deferred.append(dst)
 }
 
 // DecodeLead reads what Lead.Append wrote. Errors wrap ErrCorrupt.
@@ -71,9 +82,12 @@ func DecodeLead(src []byte) (m Lead, err error) {
 	m.Followers, m.Fitness = r.uint16(), min(Fitness(r.uint8()), fitnesses-1)
 	flags := r.uint8()
 	m.Searching, m.Serves, m.Asks = flags&leadSearching != 0, flags&leadServes != 0, flags&leadAsks != 0
-	m.Slow = flags&leadSlow != 0
+	m.Slow, m.KnowsStages, m.HasBacklog = flags&leadSlow != 0, flags&leadKnowsStages != 0, flags&leadHasBacklog != 0
 	if flags&leadReports != 0 {
 		m.Contacts, m.Voters = Contacts(r.bytes(r.uint32())), string(r.bytes(r.uint32()))
+		if m.KnowsStages && len(r.rest) > 0 {
+			m.Deferred = r.queueSet()
+		}
 	}
 	if r.err != nil {
 		return m, Corrupt("%s: %s", KindLead, r.err)
@@ -84,7 +98,7 @@ func DecodeLead(src []byte) (m Lead, err error) {
 // Step says what a Gather is.
 type Step uint8
 
-// The steps up to AskCopies are questions of the leader. A follower ends its answer to each with Answered.
+// The steps up to AskCopies, and AskSizes, are questions of the leader. A follower ends its answer to each with Answered.
 const (
 	AskQueues    Step = 1 + iota // hand over the jobs of the queues in Names, now and for a time
 	AskNames                     // name your queues that have jobs
@@ -96,8 +110,9 @@ const (
 	Offer                        // this node holds the elements in IDs, and leaves them to the leader
 	Named                        // the queues in Names have jobs here
 	Answered
-	Counted // Names has the change counts of each shard, for WATCH
-	Past    // Names has the elements that have lately ended in each shard
+	Counted  // Names has the change counts of each shard, for WATCH
+	Past     // Names has the elements that have lately ended in each shard
+	AskSizes // name your large queues in the Sizes of Answered; only for a node with Lead.KnowsStages
 	steps
 )
 
@@ -108,6 +123,8 @@ type Gather struct {
 	Keep  bool   // of AskQueues: the receiver must remember the names; of AskNames: also queues whose jobs are moving
 	Names [][]byte
 	IDs   []jobid.ID
+	Stage Stage // of a question for offers: the queues that it is about
+	Sizes []QueueSize
 
 	LacksKinds bool // the sender has version 0.4, so it claims only jobs that never expire
 }
@@ -115,11 +132,14 @@ type Gather struct {
 const (
 	gatherKeep = 1 << iota
 	gatherKnowsKinds
+	gatherStaged // stage and sizes follow
 )
 
-// Append appends the encoding: step 1 | flags 1 | round 8 | names 4, each with length 4 | ids 4, each of 24.
+// Append appends the encoding: step 1 | flags 1 | round 8 | names 4, each with length 4 | ids 4, each of 24. If there is a stage or a size,
+// it goes on: length 4 | only | length 4 | later | sizes 4, each with key 8 and jobs 4.
 func (m *Gather) Append(dst []byte) []byte {
-	flags := bit(m.Keep, gatherKeep) | bit(!m.LacksKinds, gatherKnowsKinds)
+	staged := m.Stage != Stage{} || len(m.Sizes) > 0
+	flags := bit(m.Keep, gatherKeep) | bit(!m.LacksKinds, gatherKnowsKinds) | bit(staged, gatherStaged)
 	dst = le.AppendUint32(le.AppendUint64(append(dst, byte(m.Step), flags), m.Round), uint32(len(m.Names)))
 	for _, name := range m.Names {
 		dst = append(le.AppendUint32(dst, uint32(len(name))), name...)
@@ -127,6 +147,12 @@ func (m *Gather) Append(dst []byte) []byte {
 	dst = le.AppendUint32(dst, uint32(len(m.IDs)))
 	for i := range m.IDs {
 		dst = append(dst, m.IDs[i][:]...)
+	}
+	if staged {
+		dst = le.AppendUint32(m.Stage.Later.append(m.Stage.Only.append(dst)), uint32(len(m.Sizes)))
+		for _, size := range m.Sizes {
+			dst = le.AppendUint32(le.AppendUint64(dst, uint64(size.Key)), size.Jobs)
+		}
 	}
 	return dst
 }
@@ -147,6 +173,12 @@ func DecodeGather(src []byte) (m Gather, err error) {
 		m.IDs = append(m.IDs, r.id())
 		if m.IDs[len(m.IDs)-1] == (jobid.ID{}) {
 			r.fail(errors.New("an id of zeros"))
+		}
+	}
+	if flags&gatherStaged != 0 {
+		m.Stage = Stage{Only: r.queueSet(), Later: r.queueSet()}
+		for n := r.uint32(); n > 0 && r.err == nil; n-- {
+			m.Sizes = append(m.Sizes, QueueSize{Key: QueueKey(r.uint64()), Jobs: r.uint32()})
 		}
 	}
 	if r.err != nil {

@@ -124,7 +124,7 @@ func unsettledState(s *session.Session, expected string) string {
 		return "knows other members than the node that was asked"
 	case !unlinked.Empty():
 		return "has no working link to node " + p.Names(unlinked)[0][:shortID]
-	case v.Role != store.Leader && v.Role != store.Follower:
+	case v.Role != store.Leader && v.Role != store.Follower, v.Deferred != "":
 		return "is waiting for a leader"
 	case v.ByMajority && p.Voters() != len(members):
 		return "is waiting for a change of the voters"

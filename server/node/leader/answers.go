@@ -21,6 +21,10 @@ const (
 	// transitWait is how long a node that is asked for a queue waits for jobs in transit, in milliseconds. Their producers
 	// expect the leader to have the jobs when they get a reply.
 	transitWait = 250
+
+	// delayedPause is how long the answers pause for a delayed link, in milliseconds. Other bulk may cause the delay, and must not
+	// stop them.
+	delayedPause = 20
 )
 
 // answers has the work that the leader waits for.
@@ -28,6 +32,8 @@ type answers struct {
 	mu     sync.Mutex
 	tasks  []*task
 	wanted [][]jobid.ID // of which the leader needs copies
+
+	workedAt int64 // when the last step was taken, ms; only the goroutine of the timers uses it
 }
 
 // task is a question that is being answered.
@@ -55,6 +61,10 @@ func (l *Leader) mayAsk(from uint16) bool {
 func (l *Leader) answer(from uint16, question *wire.Gather) {
 	t, a := &task{from: from, epoch: l.Epoch(), askedAt: l.clock.Now(), question: *question}, &l.answers
 	if !l.mayAsk(from) {
+		return
+	}
+	if question.Step == wire.AskSizes {
+		l.sendToAsker(t, &wire.Gather{Step: wire.Answered, Round: question.Round, Sizes: l.largeQueues()}, nil)
 		return
 	}
 	if question.Step == wire.AskQueues && l.yield(t) {
@@ -93,7 +103,8 @@ func (l *Leader) mustWaitFor(leader uint16) bool {
 		hasBodies = hasBodies || sh.HasMisplaced()
 	}
 	lacksRoom := hasBodies && !l.peers.HaveRoom(nodeset.Of(leader))
-	return lacksRoom || l.peers.Backlogged(leader)
+	delaysClients := l.Forwards() && l.clock.Now() < l.answers.workedAt+delayedPause && l.peers.Link(leader).Delayed
+	return lacksRoom || delaysClients || l.peers.Backlogged(leader)
 }
 
 // answerStep takes one step with each kind of work. It reports whether it has done something, and whether work is left
@@ -124,7 +135,11 @@ func (l *Leader) answerStep() (worked, waits bool) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	a.tasks = append(tasks, a.tasks...)
-	return worked || passes || sends, len(a.tasks) > 0
+	worked = worked || passes || sends
+	if worked {
+		a.workedAt = l.clock.Now()
+	}
+	return worked, len(a.tasks) > 0
 }
 
 // taskStep goes on with a task. passes and sends say that jobs and copies are still being sent.
@@ -142,6 +157,8 @@ func (l *Leader) taskStep(t *task, passes, sends bool) (done, worked bool) {
 		return false, false
 	case t.shard == 0 && t.pos == 0 && l.clock.Now() < t.askedAt+transitWait && l.shards.Withholds(): // the leader would queue those jobs again
 		return false, false
+	case !t.question.Stage.IsFirst() && !l.peers.HaveRoom(nodeset.Of(t.from)): // commands for the queues of earlier stages share the link
+		return false, false
 	default:
 		l.offer(t)
 	}
@@ -154,7 +171,7 @@ func (l *Leader) taskStep(t *task, passes, sends bool) (done, worked bool) {
 // yield goes on with handing over the queues of a question, and reports whether the leader has all that it can get.
 // It names the queues of which other jobs stay here.
 func (l *Leader) yield(t *task) bool {
-	if l.recovery.MayFindJobs() {
+	if l.recovery.MayFindJobs() && slices.ContainsFunc(t.question.Names, l.holdsPlainJobs) {
 		return false // the upkeep may find jobs to take over
 	}
 	var left, inUse [][]byte
@@ -179,6 +196,11 @@ func (l *Leader) yield(t *task) bool {
 	}
 	t.question.Names = left
 	return len(left) == 0
+}
+
+func (l *Leader) holdsPlainJobs(name []byte) (holds bool) {
+	l.shards.ByQueue(name).Read(func(s *store.Shard) { holds = s.HoldsPlainJobs(name) })
+	return holds
 }
 
 func (l *Leader) nameQueues(t *task) {

@@ -8,6 +8,7 @@
 //	commands.go   run a command at the leader
 //	rounds.go     the leader asks its followers (GATHER)
 //	gather.go     it gathers the elements of all lists
+//	stages.go     small queues first, if there is a backlog
 //	answers.go    a follower answers
 //	rules.go      followers get the settings of queues before they serve clients
 //	returns.go    jobs that return while the leader changes

@@ -79,7 +79,7 @@ func (l *Leader) elect(now int64, old *store.View, d *peers.Draft) (changed bool
 		v.TookOverAt = now
 	}
 	limitsReachable := forwards(v) && !forwards(old) && l.rules.Book().HasLimits()
-	changed = l.aimStreams(v) || changed || v.Role != old.Role || limitsReachable
+	changed = l.aimStreams(v) || changed || v.Role != old.Role || v.Deferred != old.Deferred || limitsReachable
 	if changed {
 		l.noteLeader(now, v)
 	}
@@ -134,7 +134,7 @@ func (l *Leader) takeRole(f *election.Facts, d *peers.Draft) {
 	if !alone || v.Minority {
 		l.mustGather = true
 	} else if l.mustGather {
-		l.mustGather = !l.serving && l.HasLists()
+		l.mustGather = !l.servesAll() && l.HasLists()
 	}
 	switch {
 	case leads && alone && v.Minority:
@@ -145,7 +145,7 @@ func (l *Leader) takeRole(f *election.Facts, d *peers.Draft) {
 		l.gather.endTerm(f.Now, l.members)
 		l.gather.began = 0
 	case leads:
-		if l.gather.review(f.Now, l.term, l.serving, l.members, v) || alone { // without peers, Upkeep does not run
+		if l.gather.review(f.Now, l.term, l.servesAll(), l.members, v) || alone { // without peers, Upkeep does not run
 			l.workSoon()
 		}
 		l.gather.expected = l.gather.expected || l.awaitsSurvivors(f.Now)
@@ -154,7 +154,7 @@ func (l *Leader) takeRole(f *election.Facts, d *peers.Draft) {
 		}
 		v.Role = store.Elect
 		if l.serving || planted.Is(planted.EagerLeader) {
-			v.Role = store.Leader
+			v.Role, v.Deferred = store.Leader, l.gather.deferred
 		}
 		v.Successors = l.election.Successors(f.Peers)
 	case l.term.leader == nodeset.ID{}:
@@ -163,7 +163,7 @@ func (l *Leader) takeRole(f *election.Facts, d *peers.Draft) {
 		leader := l.byID[l.term.leader]
 		v.Role, v.Leader = store.Joining, leader.Number
 		if leader.status.Serves {
-			v.Role = store.Follower
+			v.Role, v.Deferred = store.Follower, leader.status.Deferred
 		}
 		v.LeaderEnds = leader.status.Fitness == wire.Ending
 	}
@@ -212,8 +212,11 @@ func (l *Leader) noteLeader(now int64, v *store.View) {
 	if v.Role == store.Follower || v.Role == store.Joining {
 		id = hex.EncodeToString(l.term.leader[:])
 	}
-	if v.Role != store.Undecided && v.Role != store.Joining {
-		l.unsettled.Store(v.Role != store.Follower)
+	switch {
+	case v.Role == store.Standalone, v.Role.Leads():
+		l.unsettled.Store(true)
+	case v.Role == store.Follower && v.Deferred == "":
+		l.unsettled.Store(false)
 	}
 	if v.Role == store.Undecided {
 		l.leader.Store(nil)

@@ -40,6 +40,8 @@ type gatherer struct {
 	lastRound  uint64
 	firstRound uint64 // see store.View
 
+	deferred wire.QueueSet // the queues that the leader does not serve yet, although it serves the others
+
 	pass    *pass // nil between two
 	givenUp int   // passes in a row that have ended early, because a follower came meanwhile
 }
@@ -53,8 +55,13 @@ type pass struct {
 	shard int
 	pos   int64
 
+	stage   wire.Stage
+	later   []wire.Stage
+	present nodeset.Set // followers that have answered in all stages that are over
+	known   nodeset.Set // followers that had offered all their elements before, and have kept in touch
+
 	// Under Leader.mu.
-	asked      nodeset.Set // followers that have answered all rounds so far
+	asked      nodeset.Set // followers that have answered all rounds of the stage so far
 	wanted     bool        // this round has found elements that the leader did not know
 	incomplete bool        // it had no space for something
 
@@ -98,6 +105,7 @@ func (g *gatherer) endTerm(now int64, members []*member) {
 		m.follows, m.answers, m.gathered, m.served = false, false, false, false
 	}
 	g.began, g.answering, g.again, g.retryAt, g.pass, g.firstRound = now, nodeset.Set{}, true, 0, nil, g.lastRound+1
+	g.deferred = ""
 }
 
 // disturb is called when messages to or from a peer may be lost.
@@ -112,7 +120,7 @@ func (g *gatherer) disturb(m *member) {
 
 // review notes which peers follow, and completes a view. It reports whether there is work to do.
 //
-// A leader that serves leaves a slow follower out. A new one waits until that is stale, because it may have the first jobs of a queue.
+// A leader that serves all queues leaves a slow follower out. A new one waits until that is stale, because it may have the first jobs of a queue.
 func (g *gatherer) review(now int64, t term, serving bool, members []*member, v *store.View) (work bool) {
 	if g.began == 0 {
 		g.began = now
@@ -220,16 +228,21 @@ func (l *Leader) gatherStep() bool {
 			l.recovery.Relink()
 			l.recovery.CatchUp()
 		}
-		l.nextRound(ps)
+		if !l.askSizes(ps) {
+			l.nextRound(ps)
+		}
 	case ps == nil:
 		return false
 	case ps.step == 0:
 		return l.claimStep(ps)
-	case ps.round.Done():
-		l.useReserve(ps)
+	case !ps.round.Done():
+		return false
+	case ps.step == wire.AskSizes:
+		ps.beginStage(planStages(ps.round.sizes, l.stageJobs))
 		l.nextRound(ps)
 	default:
-		return false
+		l.useReserve(ps)
+		l.nextRound(ps)
 	}
 	return true
 }
@@ -262,7 +275,7 @@ func (l *Leader) nextRound(ps *pass) {
 	}
 	switch {
 	case ps.round == nil, ps.round.failed && ps.tries < gatherTries:
-		ps.step, ps.asked, ps.tries, g.again = wire.AskAll, g.answering, ps.tries+1, g.rulesKnown != ps.rules
+		l.beginOffers(ps)
 	case ps.round.failed:
 		ps.step, ps.incomplete = 0, true
 	case ps.wanted:
@@ -282,8 +295,8 @@ func (l *Leader) nextRound(ps *pass) {
 	ps.round = &Round{wake: l.workSoon}
 	number := l.await(ps.round, ps.asked)
 	for _, m := range l.members {
-		question := &wire.Gather{Step: ps.step, Round: number}
-		if ps.step == wire.AskAll && m.gathered && ps.tries == 1 {
+		question := &wire.Gather{Step: ps.step, Round: number, Stage: ps.stage}
+		if ps.step == wire.AskAll && ps.known.Has(m.Number) {
 			question.Step = wire.AskMisplaced
 		}
 		if ps.asked.Has(m.Number) {
@@ -292,6 +305,23 @@ func (l *Leader) nextRound(ps *pass) {
 		}
 	}
 	l.due.Store(1) // the round may wait for nobody
+}
+
+// beginOffers prepares the first round of a stage, or its repetition. The caller holds Leader.mu.
+func (l *Leader) beginOffers(ps *pass) {
+	g := &l.gather
+	ps.step, ps.asked, ps.tries = wire.AskAll, g.answering, ps.tries+1
+	if ps.stage.IsFirst() { // whatever happens from now on needs another pass
+		g.again, ps.present = g.rulesKnown != ps.rules, g.answering
+		for _, m := range l.members {
+			if m.gathered {
+				ps.known = ps.known.With(m.Number)
+			}
+		}
+	}
+	if ps.tries > 1 {
+		ps.known = nodeset.Set{}
+	}
 }
 
 // receiveOffer asks a follower for the elements that this node does not know.
@@ -344,39 +374,72 @@ func (l *Leader) NoteFlush() {
 	l.gather.retryAt = l.clock.Now() + gatherRetry
 }
 
-// claimStep queues some elements, and ends the pass after the last. It reports false if the AOF has no space.
+// claimStep queues some elements, and ends the stage after the last. It reports false if the AOF has no space.
 func (l *Leader) claimStep(ps *pass) bool {
 	if ps.shard == len(l.shards.All()) {
-		l.endPass(ps)
+		l.endStage(ps)
 		return true
 	}
 	return l.shards.Apply(l.shards.All()[ps.shard], shards.ForJobs(gatherBatch), &shards.AOFPos{}, func(s *store.Shard, now int64, fx *store.Effects) {
 		if ps.pos >= 0 {
-			ps.pos = s.Claim(now, ps.pos, gatherBatch, fx)
+			ps.pos = s.Claim(now, ps.pos, gatherBatch, ps.stage, fx)
 		} else if !s.ServeLists(now, gatherBatch, fx) {
 			ps.shard, ps.pos = ps.shard+1, 0
 		}
 	}) == nil
 }
 
-// endPass lets the leader serve, and the followers that have answered.
-func (l *Leader) endPass(ps *pass) {
-	g := &l.gather
+// endStage lets the leader serve the queues of a stage, and begins the next one.
+func (l *Leader) endStage(ps *pass) {
 	l.mu.Lock()
-	if g.pass == ps {
-		g.pass, g.givenUp, g.rulesGathered, l.serving = nil, 0, ps.rules, true
-		for _, m := range l.members {
-			if ps.asked.Has(m.Number) {
-				m.gathered, m.served = !ps.incomplete, true
-			}
-		}
-		if ps.incomplete {
-			g.retryAt = l.clock.Now() + gatherRetry
+	if l.gather.pass == ps {
+		l.serveStage(ps)
+		if len(ps.later) == 0 {
+			l.endPass(ps)
 		}
 	}
 	l.mu.Unlock()
 	l.Refresh()
 	l.recovery.ServeNodes()
+	if len(ps.later) > 0 {
+		ps.beginStage(ps.later)
+		l.nextRound(ps)
+	}
+}
+
+// serveStage opens the queues of a stage to the clients of the leader, and of the followers that have answered. The caller holds
+// Leader.mu.
+//
+// Invariant: under the majority rule, a follower counts for the leader only if it has offered each queue that the leader begins to serve.
+func (l *Leader) serveStage(ps *pass) {
+	g := &l.gather
+	ps.present = ps.present.And(ps.asked)
+	for _, m := range l.members {
+		switch {
+		case ps.present.Has(m.Number):
+			m.served, m.deferred = true, ps.stillDeferred(m.served, m.deferred)
+		case g.deferred != "" && l.peers.View().ByMajority:
+			m.served = false
+		}
+	}
+	if !l.serving { // the limiters of later stages stay closed, because their queues are deferred
+		g.rulesGathered = ps.rules
+	}
+	l.serving, g.deferred = true, ps.stillDeferred(l.serving, g.deferred)
+}
+
+// endPass is called after the last stage. The caller holds Leader.mu.
+func (l *Leader) endPass(ps *pass) {
+	g := &l.gather
+	g.pass, g.givenUp, g.rulesGathered = nil, 0, ps.rules
+	for _, m := range l.members {
+		if ps.present.Has(m.Number) {
+			m.gathered = !ps.incomplete
+		}
+	}
+	if ps.incomplete {
+		g.retryAt = l.clock.Now() + gatherRetry
+	}
 }
 
 // receiveChangeCounts takes over the change counts of a follower, which may have been the leader.

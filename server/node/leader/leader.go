@@ -58,6 +58,9 @@ type Leader struct {
 	streams  *forward.Mux
 	onChange func()
 
+	stageJobs  int         // how many jobs of each node the first stage of a pass covers
+	hasBacklog atomic.Bool // the node holds more jobs than that
+
 	leader    atomic.Pointer[string] // its id; nil: there is none
 	epoch     atomic.Uint64          // changes with the leader
 	since     atomic.Int64           // when its term began, by its clock
@@ -81,7 +84,7 @@ type Leader struct {
 	followed   nodeset.ID // the last leader of this node, until it is known to lead no more
 	boundUntil int64      // until then, a leader that was removed may still count on this node's backing; ms
 	term       term
-	serving    bool   // the lists were gathered in this term
+	serving    bool   // the lists were gathered in this term, apart from gatherer.deferred
 	target     uint16 // of streams
 	joinBy     int64  // when joinWait ends; 0: it has not begun
 	gather     gatherer
@@ -99,6 +102,7 @@ func New(n Node, o Options) *Leader {
 	l := &Leader{
 		node: n, clock: o.Clock, alarm: o.Alarm, peers: o.Peers, shards: o.Shards, rules: o.Rules, recovery: o.Recovery,
 		rounds: o.Rounds, onChange: o.OnChange, election: election.New(now, o.Peers.Bus.Joins),
+		stageJobs: defaultStageJobs,
 	}
 	l.streams = l.newStreams(o.OnForwarded)
 	l.due.Store(clock.Never)
@@ -133,6 +137,7 @@ func (l *Leader) Refresh() {
 // Upkeep is the upkeep of the leader and of its followers.
 func (l *Leader) Upkeep() {
 	l.streams.Resume()
+	l.hasBacklog.Store(l.shards.Jobs() > l.stageJobs)
 	l.renewMarks()
 	l.Work()
 }

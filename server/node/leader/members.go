@@ -27,10 +27,11 @@ type member struct {
 
 	// Only at the leader.
 	follows    bool
-	answers    bool  // it follows, and its link works
-	gathered   bool  // it has offered all its elements
-	served     bool  // it may forward commands
-	linkedFrom int64 // since when it and all followers are linked, ms; 0: they are not
+	answers    bool          // it follows, and its link works
+	gathered   bool          // it has offered all its elements
+	served     bool          // it may forward commands
+	deferred   wire.QueueSet // but not yet for these queues
+	linkedFrom int64         // since when it and all followers are linked, ms; 0: they are not
 }
 
 // SyncMembers is called when nodes have joined or left the cluster.
@@ -186,9 +187,12 @@ func (l *Leader) candidate(m *member, slow bool) election.Node {
 func (l *Leader) sendStatus(now int64, d *peers.Draft) {
 	own := l.election.Status()
 	own.Contacts, own.Voters = d.Contacts, d.VotersText
+	own.KnowsStages, own.HasBacklog = true, l.hasBacklog.Load()
 	for _, m := range l.members {
 		status := own
-		status.Serves = m.served
+		if m.served {
+			status.Serves, status.Deferred = true, m.deferred
+		}
 		ask := m.status == nil && !m.gone && now-m.askedAt >= askStatusEvery
 		upToDate := !ask && status == m.sent && m.sentSession == m.Session
 		if !m.Up || upToDate {

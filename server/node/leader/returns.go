@@ -1,6 +1,7 @@
 package leader
 
 import (
+	"slices"
 	"sync"
 
 	"github.com/disqo/disqo/server/node/shards"
@@ -30,7 +31,8 @@ type returned struct {
 func (l *Leader) GiveBack(id *jobid.ID, lease int64, turn uint8) {
 	r, job := &l.returns, returned{*id, lease, turn}
 	r.mu.Lock()
-	waits := l.VacantSince() != 0 && len(r.waiting) < returnsMax
+	unserved := l.VacantSince() != 0 || l.Deferred().MayHaveJob(id)
+	waits := unserved && len(r.waiting) < returnsMax
 	if waits {
 		r.waiting = append(r.waiting, job)
 	}
@@ -46,15 +48,25 @@ func (l *Leader) giveBack(r *returned) {
 	})
 }
 
-// giveBackWaiting returns the jobs that have waited for a leader, if there is one.
+// giveBackWaiting returns the jobs that have waited for a leader, if one serves their queues.
 func (l *Leader) giveBackWaiting() {
 	if l.VacantSince() != 0 {
 		return
 	}
 	r := &l.returns
 	r.mu.Lock()
-	jobs := r.waiting
-	r.waiting = nil
+	var jobs []returned
+	deferred := l.Deferred()
+	r.waiting = slices.DeleteFunc(r.waiting, func(job returned) bool {
+		served := !deferred.MayHaveJob(&job.id)
+		if served {
+			jobs = append(jobs, job)
+		}
+		return served
+	})
+	if len(r.waiting) == 0 {
+		r.waiting = nil
+	}
 	r.mu.Unlock()
 	for i := range jobs {
 		l.giveBack(&jobs[i])

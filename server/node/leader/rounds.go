@@ -24,6 +24,7 @@ type Round struct {
 	// Under Leader.mu, until the round is done.
 	failed bool // an answer may be lost, or the term has ended
 	named  map[string]bool
+	sizes  map[wire.QueueKey]uint32 // of AskSizes: the most jobs that a node holds of each large queue
 
 	done atomic.Bool
 }
@@ -160,6 +161,7 @@ func (l *Leader) receiveAnswer(from uint16, m *wire.Gather) {
 	switch {
 	case r == nil:
 	case m.Step == wire.Answered:
+		r.noteSizes(m.Sizes)
 		r.wait.Answer(from, answered{})
 		if r.wait.Over() {
 			delete(g.rounds, m.Round)
@@ -173,6 +175,15 @@ func (l *Leader) receiveAnswer(from uint16, m *wire.Gather) {
 	l.mu.Unlock()
 	if over {
 		l.endRound(r)
+	}
+}
+
+func (r *Round) noteSizes(sizes []wire.QueueSize) {
+	if r.sizes == nil {
+		return
+	}
+	for _, size := range sizes {
+		r.sizes[size.Key] = max(r.sizes[size.Key], size.Jobs)
 	}
 }
 

@@ -2,6 +2,7 @@ package recovery
 
 import (
 	"maps"
+	"slices"
 	"sync/atomic"
 	"time"
 
@@ -19,6 +20,7 @@ const (
 	ownerlessBatch = 4096 // positions that are visited before the shard's lock is released for a moment
 	takeoverBatch  = 256  // jobs that one change asks about or queues
 	takeoverMax    = 5000 // jobs that one upkeep asks about
+	lookingMax     = 100  // milliseconds for which one upkeep looks for ownerless jobs; a new leader cannot gather meanwhile
 
 	auditLeast = 10        // questions of one upkeep, if there are so many resting copies
 	auditRound = time.Hour // there are more questions if it would take longer to ask about all
@@ -29,6 +31,7 @@ const (
 type takeover struct {
 	needed     atomic.Bool // upkeep must look for ownerless jobs
 	looking    atomic.Bool // it does
+	positions  []int64     // where it goes on in each shard, or -1; nil while it does not look
 	shard      int         // the next one to ask about its ownerless jobs
 	auditShard int
 }
@@ -56,18 +59,44 @@ func (rc *Recovery) FindOwnerless(restarted nodeset.Set) {
 	})
 }
 
-// TakeOver is the upkeep of ownerless jobs and resting copies.
-func (rc *Recovery) TakeOver() {
-	if t := &rc.takeover; t.needed.Load() {
+// lookForOwnerless goes on with finding the jobs of peers that are gone, or begins if that was requested. The shards take turns, so a
+// backlog delays only its own.
+func (rc *Recovery) lookForOwnerless() {
+	t := &rc.takeover
+	if t.positions == nil {
+		if !t.needed.Load() {
+			return
+		}
 		t.looking.Store(true)
 		t.needed.Store(false)
-		rc.FindOwnerless(nodeset.Set{})
-		t.looking.Store(false)
+		t.positions = make([]int64, len(rc.shards.All()))
 	}
+	for until := rc.clock.Now() + lookingMax; slices.Max(t.positions) >= 0; {
+		if rc.clock.Now() >= until {
+			return
+		}
+		for i, sh := range rc.shards.All() {
+			if t.looksAt(i) {
+				rc.shards.ApplyUnlogged(sh, func(s *store.Shard, now int64, _ *store.Effects) {
+					t.positions[i] = s.FindOwnerless(now, t.positions[i], ownerlessBatch, nodeset.Set{})
+				})
+			}
+		}
+	}
+	t.positions = nil
+	t.looking.Store(false)
+}
+
+// looksAt reports whether a shard may have further ownerless jobs. They may come before those that are in line.
+func (t *takeover) looksAt(shard int) bool { return t.positions != nil && t.positions[shard] >= 0 }
+
+// TakeOver is the upkeep of ownerless jobs and resting copies.
+func (rc *Recovery) TakeOver() {
+	rc.lookForOwnerless()
 	var ownerless, resting []*shards.Shard
-	for _, sh := range rc.shards.All() {
+	for i, sh := range rc.shards.All() {
 		sh.Read(func(s *store.Shard) {
-			if s.HasOwnerless() {
+			if s.HasOwnerless() && !rc.takeover.looksAt(i) {
 				ownerless = append(ownerless, sh)
 			}
 			if s.Resting() > 0 {

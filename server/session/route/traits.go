@@ -5,6 +5,7 @@ import (
 	"github.com/disqo/disqo/server/config"
 	"github.com/disqo/disqo/server/internal/arg"
 	"github.com/disqo/disqo/server/node/queuequery"
+	"github.com/disqo/disqo/store/jobid"
 )
 
 // Traits is what routing knows about a command. The table in package command has those of each command.
@@ -21,6 +22,10 @@ type Traits struct {
 	AsksNodes bool
 	// AtOwner says that it runs at the owners of the jobs that it names; see session.Session.Change.
 	AtOwner bool
+	// JobNumber returns the number by which a command of beanstalkd names a job. It is nil for all others.
+	JobNumber func(args [][]byte) jobid.Number
+	// NamesTube says that its first argument is a tube, although it needs none of the jobs that followers have queued.
+	NamesTube bool
 
 	IsExec, IsAddJob, IsGetJob, IsWatch bool // set by For
 }

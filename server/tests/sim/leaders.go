@@ -17,13 +17,25 @@ func (s *sim) leaderOf(p *proc) *proc {
 	return p
 }
 
-// servesLists reports whether the node runs list commands itself.
-func (p *proc) servesLists() bool {
+// chooseStages makes the leaders of every second run gather in stages, as if they had a backlog.
+func (p *proc) chooseStages() {
+	if jobs := [...]int{0, 0, 1, 8}[mix(p.s.o.Seed, 87)%4]; jobs > 0 {
+		p.node.Leader.SetStageJobs(jobs)
+	}
+}
+
+// awaitsLeader reports whether there are queues that no leader serves to the node.
+func (p *proc) awaitsLeader() bool {
+	return p.node.Leader.VacantSince() != 0 || p.node.Leader.Deferred() != ""
+}
+
+// servesList reports whether the node runs the commands for a list itself.
+func (p *proc) servesList(name string) bool {
 	if !p.node.Leader.Enter() {
 		return p.node.Peers.Standalone()
 	}
 	p.node.Leader.Leave()
-	return true
+	return !p.node.Leader.Deferred().Has([]byte(name))
 }
 
 // checkOneLeader checks that some nodes agree on one of them as their leader, at the latest after some time. It returns that
@@ -31,7 +43,7 @@ func (p *proc) servesLists() bool {
 func (s *sim) checkOneLeader(procs []*proc, within int64) (leader *proc) {
 	agree := func() bool {
 		leader = s.leaderOf(procs[0])
-		dissents := func(p *proc) bool { return s.leaderOf(p) != leader || p.node.Leader.VacantSince() != 0 }
+		dissents := func(p *proc) bool { return s.leaderOf(p) != leader || p.awaitsLeader() }
 		return slices.Contains(procs, leader) && !slices.ContainsFunc(procs, dissents)
 	}
 	if s.violates("one leader", nil, !s.waitUntil(within, agree)) {
@@ -55,7 +67,7 @@ func (s *sim) describeLeaders() (text string) {
 			text += fmt.Sprintf("node %d does not run; ", p.num)
 		case !ok:
 			text += fmt.Sprintf("node %d has no leader; ", p.num)
-		case p.node.Leader.VacantSince() != 0:
+		case p.awaitsLeader():
 			text += fmt.Sprintf("node %d waits for %d; ", p.num, s.leaderOf(p).num)
 		default:
 			text += fmt.Sprintf("node %d follows %d; ", p.num, s.leaderOf(p).num)

@@ -35,7 +35,7 @@ func (c *clients) purge(p *proc, step *Step) {
 
 func (c *clients) purgeAt(p *proc, step *Step, queue string, bcast bool) {
 	s := c.s
-	if waitsForLeader := p.node.Leader.IsList([]byte(queue)) && !p.servesLists(); waitsForLeader || !p.accepts() {
+	if waitsForLeader := p.node.Leader.IsList([]byte(queue)) && !p.servesList(queue); waitsForLeader || !p.accepts() {
 		return
 	}
 	c.identifyRuns()

@@ -247,7 +247,7 @@ func (s *Shard) add(now int64, spec *model.Spec, fx *model.Effects) (q *queues.Q
 			return nil, false, err
 		}
 	}
-	if q.HasExpiry() && s.isServedHere(spec) {
+	if q.HasExpiry() && s.isServedHere(q, spec) {
 		s.beginAnew(now, q, fx)
 	}
 	if q.Rules() != nil {
@@ -295,6 +295,6 @@ func (s *Shard) add(now int64, spec *model.Spec, fx *model.Effects) (q *queues.Q
 }
 
 // isServedHere reports whether this node serves the list of a new job. Only such a node gets pushes.
-func (s *Shard) isServedHere(spec *model.Spec) bool {
-	return spec.Side != 0 || s.View().Role.Decides()
+func (s *Shard) isServedHere(q *queues.Queue, spec *model.Spec) bool {
+	return spec.Side != 0 || s.RoleFor(q).Decides()
 }

@@ -10,7 +10,7 @@ import (
 	"github.com/disqo/disqo/store/wire"
 )
 
-// A new leader must have every element in its queue before it serves. So it gathers them, and does the same whenever a node
+// A new leader must have every element of a queue before it serves that queue. So it gathers them, and does the same whenever a node
 // comes or goes:
 //
 //  1. Each follower takes its elements out of its queues, and offers the ids of all that it holds (Offer). It also names
@@ -24,6 +24,8 @@ import (
 //
 // The leader also gets a copy of every other job of a queue that it serves, and hears of all leases. An at-most-once job has no copies,
 // so it moves to the leader, in the same way as from a node that leaves.
+//
+// With a backlog, these steps are repeated in stages, small queues first; see queues/stages.go.
 
 // leaderHolds reports whether the leader needs a copy of a job in every state: it serves its queue, or must find it by its number.
 func (s *Shard) leaderHolds(h uint32) bool {
@@ -44,15 +46,17 @@ func (s *Shard) isGathered(h uint32) bool {
 // so one that returns to its queue meanwhile is passed on.
 func (s *Shard) Offer(now, pos int64, n int, question *wire.Gather, ids []jobid.ID, fx *model.Effects) (int64, []jobid.ID) {
 	s.SetListsHere(false)
-	if pos == 0 {
+	if pos == 0 && question.Stage.IsFirst() {
 		s.ResetSharing()
+		s.SetUnoffered(question.Stage.Later)
 	}
 	if !s.HasLists() || !s.Follows(s.View().Leader) || planted.Is(planted.NoGather) {
+		s.endOffer(question.Stage)
 		s.passesOn = s.Follows(s.View().Leader)
 		return -1, ids
 	}
 	leader := nodeset.Of(s.View().Leader)
-	next := s.Walk(pos, n, func(h uint32) {
+	next := s.WalkStage(question.Stage, pos, n, func(h uint32) {
 		j := s.Slot(h)
 		q := s.JobQueue(j)
 		if q.HasExpiry() && j.State() != table.StateAcked {
@@ -82,8 +86,22 @@ func (s *Shard) Offer(now, pos int64, n int, question *wire.Gather, ids []jobid.
 			}
 		}
 	})
-	s.passesOn = s.passesOn || next < 0
+	if next < 0 {
+		s.endOffer(question.Stage)
+	}
 	return next, ids
+}
+
+// endOffer lets the jobs of a stage that are still queued here go to the leader one by one, and those that are queued later.
+func (s *Shard) endOffer(stage wire.Stage) {
+	s.passesOn = true
+	s.SetUnoffered(stage.Later)
+	if stage.IsFirst() || !s.Follows(s.View().Leader) {
+		return
+	}
+	for q := range s.AllQueues {
+		s.noteMisplaced(q)
+	}
 }
 
 // NoteLeaderRules is called before an offer, with the latest Rules.Revision. The leader gathers whenever queues get limits, so it knows
@@ -270,13 +288,17 @@ func (s *Shard) copyToLeader(now int64, h uint32, fx *model.Effects) {
 	}
 }
 
-// Claim queues the elements of which the leader only holds a copy. It visits up to n jobs from position pos on (0 at
+// Claim queues the elements of a stage of which the leader only holds a copy. It visits up to n jobs from position pos on (0 at
 // first), and returns the position to continue from, -1 at the end. ServeLists must follow the last call.
-func (s *Shard) Claim(now, pos int64, n int, fx *model.Effects) (next int64) {
+func (s *Shard) Claim(now, pos int64, n int, stage wire.Stage, fx *model.Effects) (next int64) {
 	if !s.HasLeaderJobs() || !s.View().Role.Leads() {
 		return -1
 	}
-	return s.Walk(pos, n, func(h uint32) {
+	if s.View().Deferred != "" && !stage.IsFirst() { // the elements only change their node, which WATCH must not notice
+		defer s.SetListsHere(s.ListsAreHere())
+		s.SetListsHere(false)
+	}
+	return s.WalkStage(stage, pos, n, func(h uint32) {
 		switch j := s.Slot(h); {
 		case s.claimsUnderLimits(now, h):
 			s.Copies(h).Mark(table.FlagUnclaimed)
@@ -297,7 +319,7 @@ func (s *Shard) Claim(now, pos int64, n int, fx *model.Effects) (next int64) {
 func (s *Shard) claimsUnderLimits(now int64, h uint32) bool {
 	j := s.Slot(h)
 	switch {
-	case s.View().Role != model.Elect, !s.JobQueue(j).Limited(), s.isGathered(h):
+	case !s.JobQueue(j).Limited(), s.isGathered(h), s.RoleFor(s.JobQueue(j)) != model.Elect:
 		return false
 	case j.State() != table.CopyQueued, !s.IsStandby(h), s.IsRejoining(now), now >= j.Expires(), planted.Is(planted.NoTakeover):
 		return false

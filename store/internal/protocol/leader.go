@@ -40,7 +40,8 @@ func (s *Shard) Yield(now int64, name []byte, keep bool, fx *model.Effects) (don
 			s.passToLeader(now, q, fx)
 		}
 		passes := s.hasMisplaced(q) && now >= s.passAt
-		if shares || passes {
+		offers := q.HasQueuedJobs() && s.AwaitsOffer(q)
+		if shares || passes || offers {
 			return false
 		}
 	}
@@ -55,9 +56,9 @@ func (s *Shard) isTakingOver(q *queues.Queue) bool {
 	return s.takeover.byQueue[q.Num()] != nil || slices.ContainsFunc(s.takeover.questions, asked)
 }
 
-// hasMisplaced reports whether a list has jobs in its queue here. The node must not be the leader.
+// hasMisplaced reports whether a list has jobs in its queue here that no offer will take. The node must not be the leader.
 func (s *Shard) hasMisplaced(q *queues.Queue) bool {
-	return q.HasQueuedJobs() && s.UsedAsList(q)
+	return q.HasQueuedJobs() && s.UsedAsList(q) && !s.AwaitsOffer(q)
 }
 
 // passBytes is how many bytes of messages a change may have before it passes no further job to the leader, and no further

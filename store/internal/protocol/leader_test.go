@@ -82,7 +82,7 @@ func TestElementThatReturnsAfterTheOfferGoesToTheLeader(t *testing.T) {
 		s.Offer(m.Now, 0, 100, &wire.Gather{Step: wire.AskAll, Round: 1}, nil, &follower.Fx)
 	})
 	m.Pass(1200)
-	leader.Apply(func(s *protocol.Shard) { s.Claim(m.Now, 0, 100, &leader.Fx) })
+	leader.Apply(func(s *protocol.Shard) { s.Claim(m.Now, 0, 100, wire.Stage{}, &leader.Fx) })
 	require.Equal(t, []string{"queued", "active"}, m.States(id))
 }
 
@@ -115,7 +115,7 @@ func TestNewLeaderLearnsThatALeaseHasEnded(t *testing.T) {
 		s.Offer(m.Now, 0, 100, &wire.Gather{Step: wire.AskAll, Round: 1}, nil, &follower.Fx)
 	})
 	m.Pass(5)
-	leader.Apply(func(s *protocol.Shard) { s.Claim(m.Now, 0, 100, &leader.Fx) })
+	leader.Apply(func(s *protocol.Shard) { s.Claim(m.Now, 0, 100, wire.Stage{}, &leader.Fx) })
 	require.Equal(t, 1, leader.S.Len(storetest.ListName))
 }
 
@@ -215,7 +215,7 @@ func TestOfferedElementWithAttributesIsQueued(t *testing.T) {
 		h := s.Handle(&ids[0])
 		s.Reschedule(h, func() { s.AddAttributes(h) })
 		require.Empty(t, s.Wanted(m.Now, leader.NumberOf(0), ids, nil, &leader.Fx))
-		s.Claim(m.Now, 0, 1<<20, &leader.Fx)
+		s.Claim(m.Now, 0, 1<<20, wire.Stage{}, &leader.Fx)
 	})
 	m.Run(2000)
 	require.Equal(t, []string{"active", "queued"}, m.States(ids[0]))
@@ -289,7 +289,7 @@ func TestElementThatAFollowerDeliversAgainIsNotClaimed(t *testing.T) {
 	m.Lead(1)
 	for range 700 {
 		m.Pass(1)
-		leader.Apply(func(s *protocol.Shard) { s.Claim(m.Now, 0, 1<<20, &leader.Fx) })
+		leader.Apply(func(s *protocol.Shard) { s.Claim(m.Now, 0, 1<<20, wire.Stage{}, &leader.Fx) })
 		require.Equal(t, []string{"active", "active"}, m.States(id))
 	}
 }
@@ -313,7 +313,7 @@ func TestElementThatIsRefusedAtAFollowerIsNotClaimed(t *testing.T) {
 	require.True(t, follower.Nack(id, nil))
 	for range 200 {
 		m.Pass(1)
-		leader.Apply(func(s *protocol.Shard) { s.Claim(m.Now, 0, 1<<20, &leader.Fx) })
+		leader.Apply(func(s *protocol.Shard) { s.Claim(m.Now, 0, 1<<20, wire.Stage{}, &leader.Fx) })
 		require.Equal(t, []string{"active", "active"}, m.States(id))
 	}
 }
@@ -334,7 +334,7 @@ func TestElementThatWaitsAtAFollowerIsNotClaimed(t *testing.T) {
 	m.Pass(550)
 	require.Equal(t, []string{"queued", "active"}, m.States(id))
 	require.Len(t, follower.Fetch("q", 1), 1)
-	leader.Apply(func(s *protocol.Shard) { s.Claim(m.Now, 0, 1<<20, &leader.Fx) })
+	leader.Apply(func(s *protocol.Shard) { s.Claim(m.Now, 0, 1<<20, wire.Stage{}, &leader.Fx) })
 	require.Equal(t, []string{"active", "active"}, m.States(id))
 }
 
@@ -381,7 +381,7 @@ func TestElementsWithAttributesAreGathered(t *testing.T) {
 	m.Pass(10)
 	m.Lead(1)
 	next := m.Nodes[1]
-	next.Apply(func(s *protocol.Shard) { s.Claim(m.Now, 0, 100, &next.Fx) })
+	next.Apply(func(s *protocol.Shard) { s.Claim(m.Now, 0, 100, wire.Stage{}, &next.Fx) })
 	require.Equal(t, 1, next.S.Len(storetest.ListName))
 }
 

@@ -51,7 +51,7 @@ func TestExpiryWhileAHolderIsAway(t *testing.T) {
 		leader.Apply(func(s *protocol.Shard) { wanted = s.Wanted(m.Now, leader.NumberOf(1), offered, nil, &leader.Fx) })
 		away.Apply(func(s *protocol.Shard) { s.SendWanted(m.Now, wanted, &away.Fx) })
 		m.Pass(10)
-		leader.Apply(func(s *protocol.Shard) { s.Claim(m.Now, 0, 100, &leader.Fx) })
+		leader.Apply(func(s *protocol.Shard) { s.Claim(m.Now, 0, 100, wire.Stage{}, &leader.Fx) })
 		require.Equal(t, renewed, leader.S.Len(storetest.ListName) == 1)
 		m.Lead(0)
 		for range 2 {

@@ -81,7 +81,7 @@ func (s *Shard) drop(now int64, h uint32, fx *model.Effects) {
 		s.FreeKey(j.ID(), fx)
 		s.withdraw(h, fx)
 	}
-	if q := s.JobQueue(j); q.HasExpiry() && q.Total() == 1 && s.View().Role == model.Leader {
+	if q := s.JobQueue(j); q.HasExpiry() && q.Total() == 1 && s.RoleFor(q) == model.Leader {
 		s.changeExpiry(now, q, 0, fx) // followers may still have jobs of the list, and must not keep its time
 	}
 	s.noteForgotten(now, j.ID())

@@ -192,7 +192,7 @@ const limiterPoll = 20
 func (s *Registry) obstacle(now int64, g *limiter) (why Obstacle, until int64) {
 	r := g.rules
 	switch {
-	case g.building, !s.View().OpensLimiter(r):
+	case g.building, !s.View().OpensLimiter(r), s.RoleFor(g.queue) == model.Elect:
 		return ByLeader, now + limiterPoll
 	case now < g.breaker.until:
 		return ByBreaker, g.breaker.until

@@ -210,7 +210,7 @@ func (s *Registry) MergeList(now int64, from uint16, m *wire.List, fx *model.Eff
 	if q == nil || q.refs == 0 || otherLife {
 		return
 	}
-	believed := s.View().Role == model.Follower && from == s.View().Leader
+	believed := s.RoleFor(q) == model.Follower && from == s.View().Leader
 	tail := model.Side(m.Tail)
 	turned := believed && tail != q.list.tail
 	if isNews := q.list.tail == 0 || turned; isNews && tail.IsValid() {

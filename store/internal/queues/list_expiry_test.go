@@ -99,7 +99,7 @@ func TestExpiryWhileTheLeaderGathers(t *testing.T) {
 		m.Pass(200)
 		require.Zero(t, next.S.NextExpiry(), "the timers have nothing to do meanwhile")
 		if claims {
-			next.Apply(func(s *protocol.Shard) { s.Claim(m.Now, 0, 100, &next.Fx) })
+			next.Apply(func(s *protocol.Shard) { s.Claim(m.Now, 0, 100, wire.Stage{}, &next.Fx) })
 			require.Equal(t, 1, next.S.Len(storetest.ListName))
 			m.Pass(10)
 			require.False(t, next.S.Lives(&id))

@@ -74,7 +74,7 @@ func (s *Registry) dropList(q *Queue, fx *model.Effects) {
 	}
 	switch {
 	case q.list.phase == 0:
-	case s.View().Role.Decides():
+	case s.RoleFor(q).Decides():
 		s.endPhase(q, 0, fx)
 	default: // the list may still have elements of which this node has no copy
 		s.setPhase(q, 0, fx)

@@ -98,6 +98,12 @@ func (s *Registry) IsList(now int64, name []byte) bool {
 	return q != nil && q.list.served > 0 || m != nil && now < m.until
 }
 
+// HoldsPlainJobs reports whether this node holds jobs of a queue whose kind the leader does not serve.
+func (s *Registry) HoldsPlainJobs(name []byte) bool {
+	q := s.Lookup(name)
+	return q != nil && q.refs > q.list.served
+}
+
 // InList reports whether this node knows a job, and whether the leader serves its queue.
 func (s *Registry) InList(id *jobid.ID) (known, listed bool) {
 	h := s.Handle(id)
@@ -159,7 +165,7 @@ func (s *Registry) UnmarkedLists(now int64, n int) (names [][]byte) {
 	for range min(n, len(s.queues)) {
 		s.markAt = (s.markAt + 1) % len(s.queues)
 		q := s.queues[s.markAt]
-		if q == nil || !q.needsMark() {
+		if q == nil || !q.needsMark() || s.RoleFor(q) == model.Elect {
 			continue
 		}
 		if m := q.list.mark; !s.HasAllJobs(now, q) && !m.isBeingRenewed(now) {

@@ -36,6 +36,7 @@ type Registry struct {
 	expiries       expiries
 	changes        changes
 	marks          marks
+	staging        staging
 	markAt         int      // the queue that UnmarkedLists has visited last
 	served         int      // jobs that the leader serves
 	superseded     []uint32 // members that may have to be deleted; see sorted_sets.go

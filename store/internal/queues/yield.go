@@ -18,7 +18,7 @@ func (s *Registry) YieldPlace(now int64, h uint32, fx *model.Effects) {
 // has yielded elsewhere behind those too.
 func (s *Registry) ReceiveYield(now int64, h uint32, y wire.Yield, fx *model.Effects) {
 	isNew := y.Fresh() && y > s.YieldOf(h)
-	if isNew && s.View().Role == model.Leader && s.queues[s.Slot(h).Queue()].limiter != nil {
+	if q := s.JobQueue(s.Slot(h)); isNew && q.limiter != nil && s.RoleFor(q) == model.Leader {
 		y = max(y, s.yieldToEnd(now, h))
 	}
 	s.mergeYield(h, y, fx)
@@ -28,7 +28,8 @@ func (s *Registry) ReceiveYield(now int64, h uint32, y wire.Yield, fx *model.Eff
 func (s *Registry) yieldToEnd(now int64, h uint32) wire.Yield {
 	j := s.Slot(h)
 	place := s.NextCreated(now)
-	if s.queues[j.Queue()].limiter != nil && s.View().LacksLeader() { // nobody has all jobs now, so allow for the clock of the last leader
+	unserved := s.View().LacksLeader() || s.View().Deferred.MayHaveJob(j.ID())
+	if s.queues[j.Queue()].limiter != nil && unserved { // nobody has all jobs now, so allow for the clock of the last leader
 		place += 2 * wire.ClockTolerance * 1e6
 	}
 	for _, other := range [...]uint32{h, s.lastInQueue(h), s.lastInGroup(h)} {

@@ -1,0 +1,59 @@
+package session
+
+import (
+	"slices"
+
+	"github.com/disqo/disqo/server/command/catalog"
+	"github.com/disqo/disqo/server/internal/arg"
+	"github.com/disqo/disqo/server/session/route"
+	"github.com/disqo/disqo/store"
+	"github.com/disqo/disqo/store/jobid"
+	"github.com/disqo/disqo/store/wire"
+)
+
+// A new leader serves small queues while it still gathers the large ones. A command that uses one of those waits at the client's node, as
+// if there were no leader.
+
+// awaitsStage reports whether a request uses a queue that the leader has not gathered yet.
+func (s *Session) awaitsStage(r *request) bool {
+	ungathered := s.Node.Leader.Deferred()
+	return ungathered != "" && s.usesAny(ungathered, r.cmd, s.fullWordsOf(r), r.tx)
+}
+
+// usesAny reports whether a command may use one of some queues. args have the full names of queues. t is the transaction of EXEC.
+func (s *Session) usesAny(queues wire.QueueSet, cmd *Command, args [][]byte, t *transaction) bool {
+	switch {
+	case cmd.IsExec:
+		return t != nil && s.execUsesAny(queues, t)
+	case cmd.JobNumber != nil:
+		return s.mayHaveNumber(queues, cmd.JobNumber(args))
+	case cmd.NamesTube:
+		return queues.Has(args[1])
+	case cmd.Flags&catalog.NamesJobs != 0:
+		return slices.ContainsFunc(args[1:], func(word []byte) bool {
+			id, _, valid, _ := arg.ParseDelivery(word)
+			return valid && queues.MayHaveJob(&id)
+		})
+	}
+	named, err := cmd.QueuesIn(args, s.Config.Get())
+	usesAll := cmd.Lists != route.NoLists && len(named) == 0 && err == nil
+	return usesAll || slices.ContainsFunc(named, queues.Has)
+}
+
+func (s *Session) execUsesAny(queues wire.QueueSet, t *transaction) bool {
+	for cmd, args := range s.commandsOf(t) {
+		if s.usesAny(queues, cmd, args, nil) {
+			return true
+		}
+	}
+	isAmong := func(w watch) bool { return queues.Has(w.list) }
+	return slices.ContainsFunc(t.watched, isAmong) || slices.ContainsFunc(s.watches.lists, isAmong)
+}
+
+// mayHaveNumber reports whether the job with a number may be in one of some queues. A follower that does not know the job leaves that
+// question to the leader.
+func (s *Session) mayHaveNumber(queues wire.QueueSet, n jobid.Number) bool {
+	may := s.Node.Leader.Leads()
+	s.Node.Queues.Look(n, func(st store.Status) { may = queues.Has([]byte(st.Queue)) })
+	return may
+}
