@@ -9,9 +9,11 @@ import (
 // therefore allow each client one request in that time. Yielding does not help, because the compactor could still run.
 
 const (
-	workSlice   = 500 * time.Microsecond // how long the compactor works between two rests
-	restTime    = 2 * time.Millisecond
-	quietSlices = 3 // after so many slices without a sign of clients, it stops resting
+	workSlice  = 500 * time.Microsecond // how long the compactor works before it looks for clients
+	restFactor = 4                      // it rests so many times as long as it has worked; clients also pay for writing and syncing its records
+	maxRest    = 200 * time.Millisecond
+	restStep   = 2 * time.Millisecond // how often it checks that a rest is still needed
+	idleAfter  = 6 * time.Millisecond // without a sign of clients
 )
 
 // clientLoad is what clients and other nodes have caused so far, in bytes.
@@ -24,47 +26,52 @@ type clientLoad struct {
 type pacer struct {
 	load func() clientLoad
 
-	seen       clientLoad // at the end of the last slice
+	seen       clientLoad
+	changedAt  time.Time // of seen
 	sliceBegan time.Time
-	restsLeft  int   // until the node counts as idle
-	lead       int64 // bytes that the compactor has handled, minus those that were appended meanwhile
+	owed       time.Duration // rest that the work so far calls for
+	lead       int64         // bytes that the compactor has handled, minus those that were appended meanwhile
 }
 
 // begin is called when the compactor wakes up.
 func (p *pacer) begin() { *p = pacer{load: p.load, seen: p.load(), sliceBegan: time.Now()} }
 
-// isRestDue is called after each step, with the bytes that it has handled. The compactor rests only while it is faster than the AOF
-// grows, so rests let the AOF grow by at most the size of the work.
-func (p *pacer) isRestDue(bytes int64) bool {
+// step counts the bytes that the compactor has handled. At the end of a slice it rests, as long as mayRest allows.
+func (p *pacer) step(bytes int64, mayRest func() bool) {
 	p.lead += bytes
-	if time.Since(p.sliceBegan) < workSlice {
-		return false
+	worked := time.Since(p.sliceBegan)
+	if worked < workSlice {
+		return
 	}
-	load := p.load()
-	p.lead -= load.appended - p.seen.appended
-	p.restsLeft = max(0, p.restsLeft-1)
-	if load != p.seen {
-		p.restsLeft = quietSlices
+	p.owed = min(p.owed+restFactor*worked, maxRest)
+	for p.owed > 0 && p.outrunsClients() && mayRest() {
+		time.Sleep(restStep)
+		p.owed -= restStep
 	}
-	p.seen, p.sliceBegan = load, time.Now()
-	return p.restsLeft > 0 && p.lead >= 0
+	p.sliceBegan = time.Now()
 }
 
-func (p *pacer) rest() {
-	time.Sleep(restTime)
-	p.sliceBegan = time.Now()
+// outrunsClients reports whether clients are active, but have appended less than the compactor has handled. So rests let the AOF
+// grow by about the size of the work at most.
+func (p *pacer) outrunsClients() bool {
+	if load := p.load(); load != p.seen {
+		p.lead -= load.appended - p.seen.appended
+		p.seen, p.changedAt = load, time.Now()
+	}
+	return time.Since(p.changedAt) < idleAfter && p.lead >= 0
 }
 
 // pace is called after each step of a rewrite or of thinning, without a lock.
 func (c *compactor) pace(bytes int64) {
-	if !c.aof.manual && c.pacer.isRestDue(bytes) && runtime.GOMAXPROCS(0) == 1 && !c.isAwaited() {
-		c.pacer.rest()
+	if !c.aof.manual {
+		c.pacer.step(bytes, c.mayRest)
 	}
 }
 
-// isAwaited reports whether clients cannot go on until the compactor is done.
-func (c *compactor) isAwaited() bool {
-	return c.generation.Renewing.Load() || c.generation.Log.Full() != nil
+// mayRest reports whether the compactor shares one processor with the clients, and nobody waits for its end.
+func (c *compactor) mayRest() bool {
+	awaited := c.stopped() || c.generation.Renewing.Load() || c.generation.Log.Full() != nil
+	return !awaited && runtime.GOMAXPROCS(0) == 1
 }
 
 func (c *compactor) clientLoad() clientLoad {

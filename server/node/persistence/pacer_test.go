@@ -16,7 +16,7 @@ func TestCompactorRestsOnlyForClientsThatItOutruns(t *testing.T) {
 		rests         int
 	}{
 		"idle":         {},
-		"one request":  {first: clientLoad{received: 1}, rests: quietSlices},
+		"one request":  {first: clientLoad{received: 1}, rests: int(idleAfter / restStep)},
 		"readers":      {clientLoad{received: 1}, clientLoad{received: 1}, slices},
 		"writers":      {clientLoad{appended: 1}, clientLoad{appended: sliceBytes / 2}, slices},
 		"fast writers": {clientLoad{appended: 1}, clientLoad{appended: 2 * sliceBytes}, slices / 2},
@@ -28,11 +28,11 @@ func TestCompactorRestsOnlyForClientsThatItOutruns(t *testing.T) {
 			load = c.first
 			for range 2 * slices {
 				time.Sleep(workSlice / 2)
-				if p.isRestDue(sliceBytes / 2) {
-					p.rest()
+				p.step(sliceBytes/2, func() bool {
 					rests++
 					load = clientLoad{load.received + c.inRest.received, load.appended + c.inRest.appended}
-				}
+					return true
+				})
 			}
 			require.Equal(t, c.rests, rests, name)
 		})
