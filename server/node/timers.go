@@ -2,6 +2,7 @@ package node
 
 import (
 	"math"
+	"runtime"
 	"sync"
 	"time"
 
@@ -172,10 +173,14 @@ func (n *Node) fireTimers(now int64) bool {
 		if sh.NextTimer() > now {
 			continue
 		}
+		more := false
 		err := n.Shards.Apply(sh, shards.ForJobs(tickBatch), &shards.AOFPos{},
-			func(s *store.Shard, now int64, fx *store.Effects) { s.Tick(now, tickBatch, fx) })
+			func(s *store.Shard, now int64, fx *store.Effects) { more = s.Tick(now, tickBatch, fx) })
 		if err != nil {
 			return false
+		}
+		if more {
+			runtime.Gosched() // lets clients run while the lock is free
 		}
 	}
 	return true

@@ -1,6 +1,8 @@
 package queueing
 
 import (
+	"runtime"
+
 	"github.com/disqo/disqo/server/node/shards"
 	"github.com/disqo/disqo/store"
 	"github.com/disqo/disqo/store/jobid"
@@ -74,10 +76,13 @@ const agendaBatch = 1024
 // withAgenda returns the shard of a queue when its agenda is complete.
 func (qs *Queues) withAgenda(name []byte) *shards.Shard {
 	sh := qs.shards.ByQueue(name)
-	for complete := false; !complete; {
+	for complete := false; ; {
 		qs.shards.ApplyUnlogged(sh, func(s *store.Shard, _ int64, _ *store.Effects) { complete = s.BuildAgenda(agendaBatch) })
+		if complete {
+			return sh
+		}
+		runtime.Gosched() // see purgeBatch
 	}
-	return sh
 }
 
 // First calls look with the result of store.Shard.First, under the lock of the shard.

@@ -1,12 +1,15 @@
 package queueing
 
 import (
+	"runtime"
+
 	"github.com/disqo/disqo/aof"
 	"github.com/disqo/disqo/server/node/shards"
 	"github.com/disqo/disqo/store"
 )
 
-// purgeBatch is how many jobs or keys a purge looks at before it releases the shard's lock for a moment.
+// purgeBatch is how many jobs or keys a purge looks at before it releases the shard's lock for a moment. It also yields the
+// processor then. Otherwise it would be preempted with the lock, and each other use of the shard would wait for another time slice.
 const purgeBatch = 256
 
 // Purge deletes the jobs of a queue that belong to the given classes now, and returns how many. Unless those are all classes,
@@ -78,6 +81,7 @@ func (qs *Queues) PurgeOwn(name []byte, p *store.OwnPurge, logged *shards.AOFPos
 	for step := 0; step < ownPurgeSteps && err == nil && !p.Done(); step++ {
 		err = qs.shards.Apply(qs.shards.ByQueue(name), shards.ForJobs(purgeBatch), logged,
 			func(s *store.Shard, now int64, fx *store.Effects) { s.PurgeOwn(now, name, p, purgeBatch, fx) })
+		runtime.Gosched()
 	}
 	return err
 }
@@ -88,6 +92,7 @@ func (qs *Queues) runPurge(p *store.Purging, bcast bool, logged *shards.AOFPos) 
 	for done := false; err == nil && !done; {
 		err = qs.shards.Apply(sh, shards.ForJobs(purgeBatch), logged,
 			func(s *store.Shard, now int64, fx *store.Effects) { done = s.PurgeStep(now, p, purgeBatch, fx) })
+		runtime.Gosched()
 	}
 	switch {
 	case err != nil:

@@ -1,6 +1,8 @@
 package recovery
 
 import (
+	"runtime"
+
 	"github.com/disqo/disqo/server/node/shards"
 	"github.com/disqo/disqo/store"
 	"github.com/disqo/disqo/store/wire"
@@ -40,6 +42,7 @@ func (rc *Recovery) RunPeerPurges() (more bool) {
 				return false // the AOF has no space: try again at the next upkeep
 			}
 			more = true
+			runtime.Gosched() // lets clients run while the lock is free
 		}
 	}
 	return more
