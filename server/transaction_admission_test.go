@@ -79,13 +79,25 @@ func TestEarlierCommandsOfExecMakeRoom(t *testing.T) {
 	require.Equal(t, ":2\r\n", c.Do("QLEN", "q"))
 }
 
-func TestExecCountsByItsNetGrowth(t *testing.T) {
+func TestPushInMultiAboveMaxMemory(t *testing.T) {
 	t.Parallel()
 	c := servertest.Start(t).Dial(t)
+	doLines(c, "ZADD set 1 a; CONFIG SET maxmemory 1")
+	servertest.Replied(t, "-OOM command not allowed...", doLines(c, "MULTI; LPUSH to a"))
+	servertest.Replied(t, "-EXECABORT...", doLines(c, "ZREM set a; EXEC"))
+	require.Equal(t, "*2\r\n:1\r\n:1\r\n", doLines(c, "MULTI; ZREM set a; LPUSH to a; EXEC"))
+}
+
+func TestExecCountsByItsNetGrowth(t *testing.T) {
+	t.Parallel()
+	srv := servertest.Start(t)
+	c, operator := srv.Dial(t), srv.Dial(t)
 	onFullNode := func(lines string) string {
 		doLines(c, "CONFIG SET maxmemory 1gb; FLUSHALL; ZADD set 1 a 2 b; RPUSH list a b; RPUSH held a; PAUSE held out")
 		lines = strings.ReplaceAll(lines, "#", c.Job("jobs", "a"))
-		return doLines(c, "CONFIG SET maxmemory 1; MULTI;"+lines+";EXEC")
+		doLines(c, "MULTI;"+lines)
+		doLines(operator, "CONFIG SET maxmemory 1")
+		return c.Do("EXEC")
 	}
 	for _, add := range []string{"LPUSH to a", "ZADD later 1 a", "ADDJOB to a 0"} {
 		for _, remove := range []string{

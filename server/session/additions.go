@@ -48,6 +48,18 @@ func (a *additions) note(cmd *Command) {
 	a.seenOpaque = a.seenOpaque || cmd.Forecast.Opaque
 }
 
+// admitToQueue refuses a push or ZADD in MULTI while the node is above maxmemory, as Redis does. After a removal, EXEC decides.
+func (s *Session) admitToQueue(cmd *Command) error {
+	if !cmd.Lists.Adds() || s.tx.removes || s.Node.Shards.StaysAmple(0) {
+		return nil
+	}
+	servesLists := s.Node.Peers.Standalone() || s.Node.Leader.Leads()
+	if used, limit := s.Node.Shards.Memory(); !servesLists || used <= limit {
+		return nil
+	}
+	return s.Node.Admission.Admit(nil, 0, admission.Control)
+}
+
 // includeJobs finds the ADDJOBs of a transaction that removes something. If other clients could take the room that its additions need,
 // it extends the span over all commands, unless one of them cannot keep its place there.
 func (s *Session) includeJobs(t *transaction, span *listSpan) {

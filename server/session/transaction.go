@@ -17,6 +17,7 @@ type transaction struct {
 	n       int    // number of commands
 	aborted bool   // a command was refused, so EXEC executes nothing
 	audited bool   // a command may need a line in the audit log
+	removes bool   // a command may end jobs
 
 	watched []watch // from EXEC on
 
@@ -63,6 +64,11 @@ func (s *Session) queue(cmd *Command, args [][]byte) {
 		s.Reply.Status("QUEUED")
 		return
 	}
+	if err := s.admitToQueue(cmd); err != nil {
+		t.abort()
+		s.Fail(err)
+		return
+	}
 	size := int64(len(t.buf))
 	for _, a := range args {
 		size += int64(len(a)) + 16
@@ -81,6 +87,7 @@ func (s *Session) queue(cmd *Command, args [][]byte) {
 	}
 	t.n++
 	t.audited = t.audited || cmd.audit != nil
+	t.removes = t.removes || cmd.Forecast.Removes
 	t.buf = redcon.AppendArray(t.buf, len(args))
 	for _, a := range args {
 		t.buf = redcon.AppendBulk(t.buf, a)
