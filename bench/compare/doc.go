@@ -17,6 +17,7 @@
 //	growth      costs of a job when many jobs are stored
 //	breadth     speed with many queues, connections or groups
 //	scale       the cost of each command of Disqo at ten times the size
+//	events      how long other clients wait while something happens to a large backlog
 //	transfer    the rates of disqo export and disqo import
 //	redis       throughput of versions of Disqo and of Redis, in fixed setups
 package compare

@@ -17,7 +17,7 @@ import (
 
 const usage = `Usage: disqo-bench [load] [flags]          measure the throughput of a running broker
        disqo-bench compare [flags]         start brokers, and measure them side by side
-       disqo-bench scale [flags]           find the commands that get slower at ten times the size
+       disqo-bench scale [flags]           find slow commands, or pauses, at ten times the size
        disqo-bench transfer [flags]        measure export and import against pipelined ADDJOB
        disqo-bench page [flags]            write the results of compare into a page
        disqo-bench torture kill [flags]    kill a broker again and again, and look for lost jobs
