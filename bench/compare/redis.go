@@ -4,6 +4,9 @@ import (
 	"context"
 	"fmt"
 	"slices"
+
+	"github.com/disqo/disqo/server/resp/respconn"
+	"github.com/disqo/disqo/server/tests/process"
 )
 
 // Setup has the results of one fixed load in the part "redis" or "beanstalk".
@@ -41,7 +44,9 @@ func (m *runner) againstRedis(ctx context.Context) (setups []Setup, err error) {
 		}
 		versions, sorted := m.o.Systems, kinds[s.disqo].protocol == "zset"
 		if sorted {
-			versions = versions[:1] // older ones have no sorted sets
+			if versions, err = m.withSortedSets(ctx); err != nil {
+				return setups, err
+			}
 		}
 		fixed := *m
 		o := &fixed.o
@@ -58,6 +63,23 @@ func (m *runner) againstRedis(ctx context.Context) (setups []Setup, err error) {
 		setups = append(setups, setup)
 	}
 	return setups, nil
+}
+
+// withSortedSets returns the first version of Disqo, and those of the others that have sorted sets.
+func (m *runner) withSortedSets(ctx context.Context) ([]System, error) {
+	versions := []System{m.o.Systems[0]}
+	for _, s := range m.o.Systems[1:] {
+		err := m.withNewBroker(ctx, s, func(b *broker) error {
+			_, err := process.Ask(ctx, b.addrs[0], "ZADD", queue, "0", "member")
+			return err
+		})
+		if err == nil {
+			versions = append(versions, s)
+		} else if !respconn.IsErrorReply(err) {
+			return nil, err
+		}
+	}
+	return versions, nil
 }
 
 func (s *Setup) title() string {

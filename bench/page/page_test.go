@@ -92,6 +92,13 @@ func TestResults(t *testing.T) {
 	require.Equal(t, metrics(recorded), metrics(results))
 }
 
+func TestMerge(t *testing.T) {
+	t.Parallel()
+	old := []Result{{Commit: "a", System: "disqo", Median: "1"}, {Commit: "a", System: "list", Median: "2"}}
+	fresh := []Result{{Commit: "b", System: "nats", Median: "3"}, {Commit: "b", System: "disqo", Median: "4"}}
+	require.Equal(t, []Result{fresh[1], old[1], fresh[0]}, Merge(old, fresh))
+}
+
 func TestReadRefusesOtherFiles(t *testing.T) {
 	t.Parallel()
 	path := filepath.Join(t.TempDir(), "results.tsv")

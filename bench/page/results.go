@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"math"
 	"os"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -70,6 +71,23 @@ func Write(path string, results []Result) error {
 		return fmt.Errorf("page: %w", err)
 	}
 	return nil
+}
+
+// Merge returns the old results in their order, with each replaced by a fresh one of the same measurement if there is one.
+// The other fresh results follow.
+func Merge(old, fresh []Result) []Result {
+	measurement := func(r Result) [8]string {
+		return [...]string{r.Log, r.Nodes, r.Part, r.Bytes, r.Depth, r.Case, r.System, r.Metric}
+	}
+	merged := slices.Clone(old)
+	for _, r := range fresh {
+		if i := slices.IndexFunc(old, func(o Result) bool { return measurement(o) == measurement(r) }); i >= 0 {
+			merged[i] = r
+		} else {
+			merged = append(merged, r)
+		}
+	}
+	return merged
 }
 
 // Results returns the lines of the data file for a report.

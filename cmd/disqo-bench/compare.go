@@ -28,7 +28,7 @@ are ZADD with scattered scores, and ZPOPMIN; the first pop of a batch is BZPOPMI
 disqo-primary is disqo with all clients at one node.
 
 The part redis compares with Redis in eight fixed setups, so -as, -policy, -nodes,
--sizes and -depths do not apply to it. With three nodes, it uses a third of -jobs.
+-sizes and -depths do not apply to it.
 -against can add other versions of disqo: -parts redis -against old:disqo=path
 
 The part beanstalk compares disqo's beanstalk-port with the beanstalkd in PATH.

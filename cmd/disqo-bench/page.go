@@ -16,6 +16,7 @@ func makePage(args []string, stderr io.Writer) error {
 	path := f.String("page", "docs/performance.md", "the page; the chart goes to a directory beside it that has its name")
 	files := f.String("reports", "", "files that disqo-bench compare -json wrote, separated by commas")
 	data := f.String("results", "", "the data file with all values: written with -reports, read without")
+	keep := f.Bool("keep", false, "keep those values of the data file that the reports do not have")
 	if err := parse(f, args); err != nil {
 		return err
 	}
@@ -29,6 +30,13 @@ func makePage(args []string, stderr io.Writer) error {
 	results, err := readReports(*files)
 	if err != nil {
 		return err
+	}
+	if *data != "" && *keep {
+		old, err := page.Read(*data)
+		if err != nil {
+			return err
+		}
+		results = page.Merge(old, results)
 	}
 	if *data != "" {
 		if err := page.Write(*data, results); err != nil {
