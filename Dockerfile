@@ -10,7 +10,7 @@ WORKDIR /src
 COPY go.mod go.sum ./
 RUN go mod download
 COPY . .
-RUN CGO_ENABLED=0 go build -trimpath -ldflags "${VERSION:+-X main.version=$VERSION}" -o /disqo ./cmd/disqo
+RUN CGO_ENABLED=0 go build -trimpath -pgo=cmd/disqo/disqo.pgo -ldflags "${VERSION:+-X main.version=$VERSION}" -o /disqo ./cmd/disqo
 
 FROM scratch
 COPY --from=build /disqo /disqo

@@ -1,17 +1,20 @@
 # `make` alone lists what there is to make.
 .DEFAULT_GOAL := help
-.PHONY: help build image run test integration race lint vulnerabilities fuzz sim torture strikes disque-suite compare performance ratios profile pictures notices release ci clean
+.PHONY: help build image run test integration race lint vulnerabilities fuzz sim torture strikes disque-suite compare performance ratios profile pgo pictures notices release ci clean
 
 FUZZSECONDS ?= 600
 SIMTIME ?= 60m
+# The CPU profile that guides the compiler. Tests do without it, because it makes a build much slower.
+PGO ?= cmd/disqo/disqo.pgo
+torture strikes: PGO = off
 # Brokers have four threads in all tests.
 TORTURE = GOMAXPROCS=4 bin/disqo-bench torture
 
 help: ## list the targets
 	@grep -E '^[a-z-]+:.*## ' $(MAKEFILE_LIST) | awk -F ':.*## ' '{ printf "  make %-15s %s\n", $$1, $$2 }'
 
-build: ## build ./bin/disqo, static
-	CGO_ENABLED=0 go build -trimpath -o bin/ ./cmd/...
+build: ## build ./bin/disqo, static and profile-guided; PGO=off builds faster
+	CGO_ENABLED=0 go build -trimpath -pgo=$(PGO) -o bin/ ./cmd/...
 
 image: build ## build the image disqo from ./bin/disqo
 	docker build -t disqo -f Dockerfile.prebuilt .
@@ -32,9 +35,9 @@ race: ## run the tests with the race detector
 lint: ## gofmt, go vet, staticcheck
 	@test -z "$$(gofmt -l .)" || { gofmt -l .; exit 1; }
 	go vet ./...
-	go vet -tags integration,planted,invariants,torture ./...
+	go vet -tags integration,planted,invariants,torture,cpuprofile ./...
 	go run honnef.co/go/tools/cmd/staticcheck@v0.8.2 ./...
-	go run honnef.co/go/tools/cmd/staticcheck@v0.8.2 -tags integration,planted,invariants,torture ./...
+	go run honnef.co/go/tools/cmd/staticcheck@v0.8.2 -tags integration,planted,invariants,torture,cpuprofile ./...
 
 vulnerabilities: ## look for known vulnerabilities in what the programs call; needs https://vuln.go.dev
 	go run golang.org/x/vuln/cmd/govulncheck@v1.9.0 ./...
@@ -68,11 +71,14 @@ compare: build ## measure side by side with AGAINST=disque=path/to/disque-server
 performance: build ## measure again what docs/performance.md shows, and write it there; AGAINST as above (25 minutes)
 	bash .ci/performance "$(AGAINST)"
 
-ratios: build ## measure only the table of ratios in docs/performance.md; OLDER=0.3:disqo=path/to/disqo (30 minutes)
+ratios: build ## measure only the table of ratios in docs/performance.md; OLDER=0.4:disqo=path/to/disqo (30 minutes)
 	bash .ci/performance --ratios "$(OLDER)"
 
 profile: build ## write bench/profile.tsv: where the CPU time of a job goes (3 minutes, root, perf)
 	bash .ci/profile
+
+pgo: ## renew the CPU profile that guides the compiler (a minute, redis-cli)
+	bash .ci/pgo
 
 pictures: ## take the screenshots in docs/dashboard, of a cluster that has worked for 15 minutes
 	go test -tags integration ./server/tests/browser -v -run Looks -pictures $(CURDIR)/docs/dashboard -lead 16m -timeout 30m

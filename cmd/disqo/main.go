@@ -31,7 +31,10 @@ func main() {
 	if c, _ := findCommand(os.Args[1:]); c == nil {
 		sysmon.Calm()
 	}
-	os.Exit(run(os.Args[1:], os.Stdout, os.Stderr))
+	stopProfile := startCPUProfile()
+	code := run(os.Args[1:], os.Stdout, os.Stderr)
+	stopProfile()
+	os.Exit(code)
 }
 
 // exitLogFailed is the exit code if the append-only file failed.

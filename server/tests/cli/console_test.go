@@ -119,7 +119,10 @@ go() {
 		[[ $2 == ./cmd/* ]]
 		"${2#./cmd/}" "${@:3}"
 		;;
-	install) (cd "$root" && command go "$@") ;;
+	install) # without the profile, with which it takes minutes; the release step of .ci/run compiles with it
+		[[ -f $root/${2#-pgo=} ]]
+		(cd "$root" && command go install "${@:3}")
+		;;
 	*) command go "$@" ;;
 	esac
 }
