@@ -6,8 +6,48 @@ import (
 	"runtime/debug"
 )
 
-// eventQueue is a heap of events, ordered by time. Events at the same time keep the order in which they were added.
+// nearTime is how many milliseconds ahead an eventQueue has a list for each. Most messages and timers are due sooner.
+const nearTime = 256
+
+// eventQueue orders events by time. Events at the same time keep the order in which they were added.
 type eventQueue struct {
+	now   int64              // all earlier events are taken
+	near  [nearTime][]func() // by time, modulo nearTime
+	taken int                // from the list of now
+	far   eventHeap          // added before all near events of the same time
+}
+
+// add adds an event, which must not be in the past.
+func (q *eventQueue) add(at int64, do func()) {
+	if at >= q.now+nearTime {
+		q.far.add(at, do)
+		return
+	}
+	q.near[at%nearTime] = append(q.near[at%nearTime], do)
+}
+
+// nextBefore removes and returns the next event if it is not later than at.
+func (q *eventQueue) nextBefore(at int64) (e event, ok bool) {
+	for ; q.now <= at; q.now++ {
+		list := &q.near[q.now%nearTime]
+		switch {
+		case q.far.hasBy(q.now):
+			return q.far.pop(), true
+		case q.taken < len(*list):
+			e = event{at: q.now, do: (*list)[q.taken]}
+			(*list)[q.taken] = nil
+			q.taken++
+			return e, true
+		case q.now == at: // more may be added for this time
+			return e, false
+		}
+		*list, q.taken = (*list)[:0], 0
+	}
+	return e, false
+}
+
+// eventHeap has events in the same order, however far ahead they are.
+type eventHeap struct {
 	heap []event
 	seq  uint64
 }
@@ -20,7 +60,7 @@ type event struct {
 
 func (e *event) less(o *event) bool { return e.at < o.at || e.at == o.at && e.seq < o.seq }
 
-func (a *eventQueue) add(at int64, do func()) {
+func (a *eventHeap) add(at int64, do func()) {
 	a.seq++
 	a.heap = append(a.heap, event{at, a.seq, do})
 	for i := len(a.heap) - 1; i > 0; {
@@ -33,12 +73,12 @@ func (a *eventQueue) add(at int64, do func()) {
 	}
 }
 
-// nextBefore removes and returns the next event if it is not later than at.
-func (a *eventQueue) nextBefore(at int64) (e event, ok bool) {
-	if len(a.heap) == 0 || a.heap[0].at > at {
-		return e, false
-	}
-	e = a.heap[0]
+// hasBy reports whether an event is due by a time.
+func (a *eventHeap) hasBy(at int64) bool { return len(a.heap) > 0 && a.heap[0].at <= at }
+
+// pop removes and returns the first event.
+func (a *eventHeap) pop() event {
+	e := a.heap[0]
 	last := len(a.heap) - 1
 	a.heap[0] = a.heap[last]
 	a.heap[last] = event{}
@@ -57,7 +97,7 @@ func (a *eventQueue) nextBefore(at int64) (e event, ok bool) {
 		a.heap[i], a.heap[down] = a.heap[down], a.heap[i]
 		i = down
 	}
-	return e, true
+	return e
 }
 
 // eventHash is a hash of everything that happened. Two simulations with equal hashes were the same.

@@ -140,7 +140,9 @@ func (in *incident) produce(p *proc) (reply string) {
 	body := name + ":" + in.padding
 	in.open[name] = true // a worker may get it before the reply arrives
 	c := in.connect(p)
-	command := strings.NewReplacer("$queue", in.queue, "$body", body, "$size", fmt.Sprint(len(body)), "$n", fmt.Sprint(1+in.draws.IntN(3))).Replace(in.add)
+	c.body = body
+	command := strings.ReplaceAll(in.add, "$size", fmt.Sprint(len(body)))
+	command = strings.ReplaceAll(command, "$n", fmt.Sprint(1+in.draws.IntN(3)))
 	c.try(func(r string) { reply = r }, command)
 	in.require(refusesCheck, in.waitUntil(clientTimeout, func() bool { return reply != "" }), "node %d does not answer a producer", p.num)
 	c.conn.hangUp()

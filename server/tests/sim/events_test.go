@@ -1,0 +1,27 @@
+package sim
+
+import (
+	"math/rand/v2"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+)
+
+// Near and far events run at their times, and those of one time in the order in which they were added.
+func TestEventOrder(t *testing.T) {
+	t.Parallel()
+	const events = 5000
+	s, rng := &sim{o: Options{Nodes: 1}}, rand.New(rand.NewPCG(1, 1))
+	var ranks []int64
+	for i := range int64(events) {
+		at := s.now + rng.Int64N(2*nearTime)
+		s.events.add(at, func() {
+			require.Equal(t, at, s.now)
+			ranks = append(ranks, at*events+i)
+		})
+		s.advance(s.now + rng.Int64N(2))
+	}
+	s.advance(s.now + 2*nearTime)
+	require.Len(t, ranks, events)
+	require.IsIncreasing(t, ranks)
+}
