@@ -31,9 +31,9 @@ func (s *Shard) SetExpiry(now int64, name []byte, at int64, fx *Effects) {
 	s.layers.SetExpiry(now, name, at, fx)
 }
 
-// ExpireLists deletes up to n jobs of lists whose time has come, and reports whether more are due. See [protocol.Shard.ExpireLists].
-func (s *Shard) ExpireLists(now int64, n int, fx *Effects) (more bool) {
-	return s.layers.ExpireLists(now, n, fx)
+// ExpireShortLists deletes up to n jobs of lists whose time has come, and reports whether more are due. See [protocol.Shard.ExpireShortLists].
+func (s *Shard) ExpireShortLists(now int64, n int, fx *Effects) (more bool) {
+	return s.layers.ExpireShortLists(now, n, fx)
 }
 
 // Insert adds one element in a gap of a list. See [protocol.Shard.Insert].
@@ -46,9 +46,9 @@ func (s *Shard) Set(now int64, spec *Spec, at int, fx *Effects) (waits bool, err
 	return s.layers.Set(now, spec, at, fx)
 }
 
-// ShiftJob moves a queued job to the place that a shift names. See [protocol.ShiftJob].
-func ShiftJob(now int64, from, to *Shard, m *Move, shift *Shift, fx *Effects) error {
-	return protocol.ShiftJob(now, &from.layers, &to.layers, m, shift, fx)
+// ShiftJob moves a queued job to another position in its list. See [protocol.Shard.ShiftJob].
+func (s *Shard) ShiftJob(now int64, m *Move, shift *Shift, fx *Effects) error {
+	return s.layers.ShiftJob(now, m, shift, fx)
 }
 
 // PushOnce pushes elements whose ids come from a seed, except those that an earlier attempt has added. It refuses as Push does.
@@ -97,8 +97,8 @@ func (s *Shard) RemoveMembers(now int64, name []byte, members [][]byte, fx *Effe
 // Spread returns the shifts that make space in a gap. See [queues.Registry.Spread].
 func (s *Shard) Spread(name []byte, g Gap) []Shift { return s.layers.Spread(name, g) }
 
-// NextExpiry returns when the next list expires, in milliseconds; 0 if none does.
-func (s *Shard) NextExpiry() int64 { return s.layers.NextExpiry() }
+// NextExpiry returns when the next list begins to expire, in milliseconds; 0 if none does.
+func (s *Shard) NextExpiry() int64 { return s.layers.NextNewExpiry() }
 
 // ExpiresAt returns when a list expires, in milliseconds; 0 if it does not, or has no queued job.
 func (s *Shard) ExpiresAt(name []byte) int64 { return s.layers.ExpiresAt(name) }

@@ -67,7 +67,9 @@ type (
 	QueueStat     = queues.QueueStat
 	ReplicaStatus = queues.ReplicaStatus
 	Scope         = queues.Scope
+	Run           = queues.Run
 	Shift         = queues.Shift
+	Snapshot      = queues.Snapshot
 	SortedSet     = queues.SortedSet
 	Sums          = queues.Sums
 	Ticket        = queues.Ticket

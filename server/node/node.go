@@ -84,7 +84,7 @@ func New(o Options) (*Node, error) {
 	n.timers.init()
 	h, c, alarm := hooks{n}, n.Clock, n.timers.alarm
 	p := peers.New(h, peers.Options{ID: o.ID, Rand: o.Rand, Clock: c, Alarm: alarm, Bus: o.Bus, Receive: n.receive})
-	ss := shards.New(h, c, alarm, p, o.Shards)
+	ss := shards.New(h, c, n.Waits, alarm, p, o.Shards)
 	ss.SetMaxQueues(o.MaxQueues)
 	ss.SetMaxMemory(o.MaxMemory)
 	ss.SetNoEviction(o.NoEviction)

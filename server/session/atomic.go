@@ -8,6 +8,7 @@ import (
 	"github.com/disqo/disqo/server/node"
 	"github.com/disqo/disqo/server/node/lookup"
 	"github.com/disqo/disqo/server/node/queueing"
+	"github.com/disqo/disqo/server/node/shards"
 	"github.com/disqo/disqo/server/session/forecast"
 	"github.com/disqo/disqo/server/session/output"
 	"github.com/disqo/disqo/server/session/route"
@@ -38,7 +39,11 @@ func (s *Session) CurrentNode() *node.Node { return s.Node }
 // that it changes them. If the AOF has no space, do is not called, and the reply is an error.
 func (s *Session) Atomically(lists [][]byte, writes bool, do func()) {
 	if !s.inTxLock() {
-		if err := s.beginTxLock(lists, writes); err != nil {
+		scope := shards.NamedQueues
+		if len(lists) == 0 {
+			scope = shards.AllListsFirst
+		}
+		if err := s.beginTxLock(lists, scope, writes); err != nil {
 			s.Fail(err)
 			return
 		}
@@ -61,13 +66,11 @@ func (s *Session) RefuseList(err error) {
 // inTxLock reports whether the transaction lock has begun.
 func (s *Session) inTxLock() bool { return s.Node.Shards.InTxLock() }
 
-func (s *Session) beginTxLock(lists [][]byte, writes bool) error {
+func (s *Session) beginTxLock(lists [][]byte, scope shards.Scope, writes bool) error {
 	if s.atomic.lock == nil {
 		s.atomic.lock = s.Node.NewTxLock()
 	}
-	if len(lists) == 0 {
-		s.atomic.lock.IncludeAll()
-	}
+	s.atomic.lock.Widen(scope)
 	for _, name := range lists {
 		s.atomic.lock.Include(name)
 	}
@@ -108,7 +111,7 @@ func (s *Session) beginReplacement() {
 // endReplacement must be called after the end of the transaction lock.
 func (s *Session) endReplacement() {
 	s.Node = s.Broker.Node
-	s.Node.Shards.EndReplacement(s.atomic.replacement)
+	s.Node.Shards.FinishReplacement(s.atomic.replacement)
 	s.atomic.replacement = nil
 }
 
@@ -117,6 +120,8 @@ type listSpan struct {
 	first, last int      // the numbers of these commands; -1: there is none
 	lists       [][]byte // the full names that they use
 	allLists    bool     // one of them names no list, like KEYS
+	allLater    bool     // and it is not the first list command
+	others      [][]byte // the full names that other commands use after the span has begun
 	wide        bool     // the span may use other queues, too
 	writes      bool
 	hasRules    bool // one of the targets has settings
@@ -171,19 +176,23 @@ func (s *Session) findListSpan(t *transaction) listSpan {
 			hasOthers = true
 			usesQueuesInSpan := span.first >= 0 && cmd.Name != "select" && runsInTxLock(cmd)
 			wide = wide || usesQueuesInSpan
+			if usesQueuesInSpan {
+				names, _ := cmd.QueuesIn(args, cfg)
+				span.others = appendFullNames(span.others, database, names)
+			}
 			database = s.Access.DatabaseAfter(database, &cmd.Traits, args)
 			continue
+		}
+		names, _ := cmd.QueuesIn(args, cfg)
+		if len(names) == 0 {
+			span.allLists, span.allLater = true, span.last >= 0
 		}
 		span.last = i
 		if span.first < 0 {
 			span.first = i
 		}
-		names, _ := cmd.QueuesIn(args, cfg)
-		span.allLists = span.allLists || len(names) == 0
 		span.wide = span.wide || wide || span.allLists
-		for _, name := range names {
-			span.lists = append(span.lists, keyspace.FullName(database, name))
-		}
+		span.lists = appendFullNames(span.lists, database, names)
 		span.writes = span.writes || cmd.Flags&catalog.Write != 0
 		if cmd.Lists.Adds() || cmd.Lists == route.MovesToList {
 			target := span.lists[len(span.lists)-1]
@@ -206,6 +215,13 @@ func (s *Session) findListSpan(t *transaction) listSpan {
 	return span
 }
 
+func appendFullNames(full [][]byte, database string, names [][]byte) [][]byte {
+	for _, name := range names {
+		full = append(full, keyspace.FullName(database, name))
+	}
+	return full
+}
+
 // uses reports whether the list commands may use the queue with a full name.
 func (span *listSpan) uses(name []byte) bool {
 	return span.allLists || slices.ContainsFunc(span.lists, func(list []byte) bool { return string(list) == string(name) })
@@ -213,12 +229,20 @@ func (span *listSpan) uses(name []byte) bool {
 
 // lockSpan begins the transaction lock, or sets span.err.
 func (s *Session) lockSpan(span *listSpan) {
-	var locked [][]byte
-	queues := s.atomic.additions.queues
-	if !span.wide {
-		locked = append(slices.Clip(span.lists), queues...)
+	queues, scope := s.atomic.additions.queues, shards.NamedQueues
+	named := append(slices.Clip(span.lists), queues...)
+	switch {
+	case span.allLater:
+		scope = shards.AllListsThroughout
+	case span.allLists:
+		scope = shards.AllListsFirst
+	case span.wide, len(named) == 0:
+		scope = shards.AnyJobs
 	}
-	span.err = s.beginTxLock(locked, span.writes || len(queues) > 0)
+	if span.wide {
+		named = append(named, span.others...)
+	}
+	span.err = s.beginTxLock(named, scope, span.writes || len(queues) > 0)
 }
 
 // prepareExec admits the additions of a transaction, and returns the error of admitExec. If the span begins with the first command, the

@@ -105,6 +105,9 @@ func (s *Session) Check(args [][]byte) (refusal string) {
 	return refusal
 }
 
+// changesQueue are the flags of ADDJOB, QPURGE and the like.
+const changesQueue = catalog.NamesQueue | catalog.Write
+
 // run executes an admitted command.
 func (s *Session) run(cmd *Command, args [][]byte) {
 	s.Client.Command.Store(&cmd.Name)
@@ -113,6 +116,9 @@ func (s *Session) run(cmd *Command, args [][]byte) {
 			s.Fail(err)
 			return
 		}
+	}
+	if s.Node.Shards.HasLongWork() && cmd.Flags&changesQueue == changesQueue { // list commands see to that themselves
+		s.Node.Shards.AwaitQueue(args[1])
 	}
 	secret := cmd.Flags&catalog.Secret != 0
 	if s.Monitors.Any() && !secret && !s.attempt.counted {

@@ -8,6 +8,7 @@ import (
 	"github.com/disqo/disqo/server/internal/fault"
 	"github.com/disqo/disqo/server/node/queuequery"
 	"github.com/disqo/disqo/server/session/route"
+	"github.com/disqo/disqo/store"
 )
 
 // A command that reads a queue which is no list becomes a request, and waits for a queuequery.Query. Then it runs as usual, and
@@ -16,11 +17,12 @@ import (
 const errQueryFailed fault.Reply = "TRYAGAIN a node has not said in time which jobs of this queue it has; CLUSTER NODES shows the state of the cluster"
 
 // ListLen returns the length of a queue that the current command reads.
-func (s *Session) ListLen(name []byte) int {
+func (s *Session) ListLen(name []byte) (length int) {
 	if sv := s.attempt.query; s.Node.Queries.Covers(sv, name) {
 		return s.Node.Queries.Len(sv, name)
 	}
-	return s.Node.Shards.QueueLen(name)
+	s.Node.Shards.ReadQueue(name, func(sh *store.Shard) { length = sh.Len(name) })
+	return length
 }
 
 // QueryResult returns the result of the one read of the current command. It is nil if this node has all jobs of the queue.

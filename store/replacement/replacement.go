@@ -40,6 +40,9 @@ func (r *Replacement) LacksCopies() bool { return r.unsafe.Load() > 1 }
 // Withhold notes a removal. It must not be called after Close.
 func (r *Replacement) Withhold(id jobid.ID) { r.removed = append(r.removed, id) }
 
+// Removals returns how many removals are noted. It must not be called after Close.
+func (r *Replacement) Removals() int { return len(r.removed) }
+
 // Inherit takes the place of an addition that closed Replacements wait for. It must not be called after Close.
 func (r *Replacement) Inherit(earlier []*Replacement) { r.earlier = append(r.earlier, earlier...) }
 

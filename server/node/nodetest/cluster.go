@@ -37,6 +37,9 @@ type Cluster struct {
 
 	Timeout time.Duration
 	Broken  map[[2]*Node]int64 // links that carry nothing, and since when
+
+	// OnWait is called whenever a command waits in the result of WaitingCluster. A tick follows.
+	OnWait func()
 }
 
 // Node is a node of a Cluster, with the state of its machine.
@@ -61,8 +64,28 @@ type Node struct {
 }
 
 // NewCluster returns nodes that know each other.
-func NewCluster(t testing.TB, size int) *Cluster {
-	c := &Cluster{T: t, Now: 1_700_000_000_000, Timeout: 5 * time.Second, Broken: map[[2]*Node]int64{}}
+func NewCluster(t testing.TB, size int) *Cluster { return newCluster(t, size, nil) }
+
+// WaitingCluster is ElectedCluster for commands that wait. The cluster runs meanwhile.
+func WaitingCluster(t testing.TB) (c *Cluster, leader *Node, followers []*Node) {
+	return newCluster(t, 3, func() {}).elect()
+}
+
+// await returns node.Options.Await.
+func (c *Cluster) await() func(done func() bool, until int64) {
+	if c.OnWait == nil {
+		return nil
+	}
+	return func(done func() bool, until int64) {
+		for !done() && c.Now < until {
+			c.OnWait()
+			c.Run(time.Millisecond)
+		}
+	}
+}
+
+func newCluster(t testing.TB, size int, onWait func()) *Cluster {
+	c := &Cluster{T: t, OnWait: onWait, Now: 1_700_000_000_000, Timeout: 5 * time.Second, Broken: map[[2]*Node]int64{}}
 	var list []peers.Peer
 	for i := range size {
 		list = append(list, peers.Peer{ID: fmt.Sprintf("%040x", 0x1234567*(i+1))})
@@ -84,6 +107,7 @@ func (m *Node) Start(id string, seed uint64) {
 	var err error
 	m.Node, err = node.New(node.Options{
 		ID: id, Shards: 2, Manual: true, Rand: rand.New(rand.NewPCG(seed, m.Boot)).Uint64, Clock: clock.Clock{Now: func() int64 { return m.Cluster.Now + m.ClockAhead }},
+		Await: m.Cluster.await(),
 		ScheduledJob: func(add [][]byte) (*store.Spec, error) {
 			m.RunsStarted++
 			return m.ScheduledJob(add)
@@ -254,7 +278,10 @@ func (m *Node) Poll(d time.Duration, ack bool) (got int) {
 
 // ElectedCluster returns a cluster of three nodes, its leader and its followers.
 func ElectedCluster(t *testing.T) (c *Cluster, leader *Node, followers []*Node) {
-	c = NewCluster(t, 3)
+	return NewCluster(t, 3).elect()
+}
+
+func (c *Cluster) elect() (_ *Cluster, leader *Node, followers []*Node) {
 	c.Run(8 * time.Second)
 	leads := func(m *Node) bool { return m.Leader.Leads() }
 	leader = c.Nodes[slices.IndexFunc(c.Nodes, leads)]

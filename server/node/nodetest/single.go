@@ -44,7 +44,7 @@ func Push(n *node.Node, list string, count, size int) error {
 // InTxLock runs do in a TxLock of all shards, and waits until its changes are safe.
 func InTxLock(n *node.Node, do func(held *node.Node) error) error {
 	h := n.NewTxLock()
-	h.IncludeAll()
+	h.Widen(shards.AllListsThroughout)
 	held, err := h.Begin(true)
 	if err != nil {
 		return err

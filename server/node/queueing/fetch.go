@@ -30,7 +30,7 @@ func (qs *Queues) Fetch(queues [][]byte, how store.FetchOptions, count int, logg
 		for _, q := range round {
 			fetched, want := 0, min(perQueue, count-got)
 			var refused error
-			err = qs.shards.Apply(qs.shards.ByQueue(q), shards.ForJobs(want), logged, func(s *store.Shard, now int64, fx *store.Effects) {
+			err = qs.shards.ApplyTo(q, qs.shards.ByQueue(q), shards.ForJobs(want), logged, func(s *store.Shard, now int64, fx *store.Effects) {
 				fetched, refused = s.Fetch(now, q, how, want, fx, deliver)
 			})
 			got += fetched

@@ -22,7 +22,7 @@ func (qs *Queues) Insert(p *Push, g store.Gap) (waiting int, err error) {
 	}
 	var shifts []store.Shift
 	sh.Read(func(s *store.Shard) { shifts = s.Spread(p.Queue, g) })
-	if err = qs.shift(p.Queue, p.Queue, shifts); err != nil {
+	if err = qs.shift(p.Queue, shifts); err != nil {
 		return 0, err
 	}
 	return qs.addElement(p, insert)
@@ -56,27 +56,17 @@ func (qs *Queues) addElement(p *Push, add func(*store.Shard, int64, *store.Spec,
 
 // Rename replaces a list by another one, which must have jobs. They keep their order, age and expiry time.
 func (qs *Queues) Rename(from, to []byte) error {
-	var shifts []store.Shift
-	qs.shards.Peek(from, qs.shards.QueueLen(from), false, func(j *store.Job) bool {
-		shifts = append(shifts, store.Shift{ID: j.ID, Size: len(j.Body)})
-		return true
-	})
-	expires, replaced := qs.shards.ExpiresAt(from), qs.shards.QueueLen(to)
-	if replaced > 0 {
+	moved, replaced, expires := qs.queuedLoad(from), qs.queuedLoad(to), qs.shards.ExpiresAt(from)
+	if replaced.Jobs > 0 {
 		qs = qs.replacing()
 	}
-	err := qs.PreparePush(to, qs.growthByRename(to, shifts))
-	if err == nil && qs.shards.IsSortedSet(from) {
-		err = qs.PrepareMembers(to)
+	if err := qs.planRename(from, to, moved, replaced); err != nil {
+		return err
 	}
+	jobs := qs.snapshot(from, store.Run{Count: int(moved.Jobs)})
+	err := qs.empty(to)
 	if err == nil {
-		err = qs.reserveShifts(to, shifts, replaced*qs.removalSize(to))
-	}
-	if err == nil {
-		err = qs.Trim(to, replaced, 0)
-	}
-	if err == nil {
-		err = qs.shift(from, to, shifts)
+		err = qs.moveAll(from, to, jobs)
 	}
 	if err == nil {
 		err = qs.SetExpiry(to, expires)
@@ -84,36 +74,56 @@ func (qs *Queues) Rename(from, to []byte) error {
 	return err
 }
 
-// growthByRename returns by how much a list with settings grows if other jobs replace its own.
-func (qs *Queues) growthByRename(list []byte, shifts []store.Shift) (more store.Load) {
-	if qs.rules.Book().For(list) == nil {
-		return more
-	}
-	for i := range shifts {
-		more = more.Plus(store.Load{Jobs: 1, Bytes: int64(shifts[i].Size)})
-	}
-	qs.shards.Peek(list, qs.shards.QueueLen(list), false, func(j *store.Job) bool {
-		more = more.Plus(store.Load{Jobs: -1, Bytes: -int64(len(j.Body))})
-		return true
-	})
-	return more
+func (qs *Queues) queuedLoad(name []byte) (load store.Load) {
+	qs.shards.ByQueue(name).Read(func(s *store.Shard) { load = s.QueuedLoad(name) })
+	return load
 }
 
-// reserveShifts reserves the AOF's space for shifts and some more bytes, up to AtomicAOFBytes. So a command is refused before
-// it has changed anything.
-func (qs *Queues) reserveShifts(to []byte, shifts []store.Shift, bytes int) error {
-	for i := range shifts {
-		bytes += toMove(shifts[i].Size, to).Bytes
+// planRename refuses a Rename before it has changed anything, or announces it to the TxLock.
+func (qs *Queues) planRename(from, to []byte, moved, replaced store.Load) error {
+	err := qs.PreparePush(to, store.Load{Jobs: moved.Jobs - replaced.Jobs, Bytes: moved.Bytes - replaced.Bytes})
+	if err == nil && qs.shards.IsSortedSet(from) {
+		err = qs.PrepareMembers(to)
 	}
-	return qs.shards.Reserve(shards.Reservation{Bytes: min(bytes, shards.AtomicAOFBytes), Class: aof.Ordinary})
+	jobs, bytes := int(moved.Jobs), int(moved.Bytes)+int(replaced.Jobs)*qs.removalSize(to)
+	if err == nil {
+		most := bytes + jobs*toMove(0, to).Bytes
+		err = qs.shards.Reserve(shards.Reservation{Bytes: min(most, shards.AtomicAOFBytes), Class: aof.Ordinary})
+	}
+	if err == nil {
+		records := store.ElementSize(to, qs.DefaultCopies()) + aof.RecordOverhead + qs.removalSize(from)
+		qs.shards.Plan(jobs+int(replaced.Jobs), bytes+jobs*records)
+	}
+	return err
 }
 
-func (qs *Queues) shift(from, to []byte, shifts []store.Shift) (refused error) {
-	m := &store.Move{From: from, To: to}
+// moveAll moves the jobs of a snapshot to another list.
+func (qs *Queues) moveAll(from, to []byte, jobs *store.Snapshot) (refused error) {
+	m, sh, long := &store.Move{From: from, To: to}, qs.shards.ByQueue(from), qs.shards.IsLong()
+	qs.prepareMove(m)
+	for jobs.Len() > 0 && refused == nil {
+		var n, bytes int
+		sh.Read(func(s *store.Shard) { n, bytes = s.Measure(jobs, qs.shards.StepJobs(), shards.StepBytes) })
+		need := toMove(0, to)
+		need.Bytes = n*need.Bytes + bytes
+		err := qs.shards.Step(sh, qs.shards.ByQueue(to), n, need, func(source, target *store.Shard, now int64, fx *store.Effects) {
+			refused = store.RenameNext(now, source, target, m, jobs, n, fx)
+			if long { // if the node fails before the last step, the time of the replaced list must not delete these jobs
+				target.SetExpiry(now, to, 0, fx)
+			}
+		})
+		refused = shards.FirstError(err, refused)
+	}
+	return refused
+}
+
+// shift moves jobs within a list.
+func (qs *Queues) shift(list []byte, shifts []store.Shift) (refused error) {
+	m := &store.Move{From: list, To: list}
 	qs.prepareMove(m)
 	for i := 0; i < len(shifts) && refused == nil; i++ {
-		err := qs.shards.ChangeTwo(qs.shards.ByQueue(from), qs.shards.ByQueue(to), toMove(shifts[i].Size, to), nil, func(from, to *store.Shard, now int64, fx *store.Effects) {
-			refused = store.ShiftJob(now, from, to, m, &shifts[i], fx)
+		err := qs.shards.Apply(qs.shards.ByQueue(list), toMove(shifts[i].Size, list), nil, func(s *store.Shard, now int64, fx *store.Effects) {
+			refused = s.ShiftJob(now, m, &shifts[i], fx)
 		})
 		refused = shards.FirstError(err, refused)
 	}

@@ -42,7 +42,7 @@ func (qs *Queues) pushOnce(p *Push, g Growth, logged *shards.AOFPos) (length, wa
 	}
 	earlier := qs.earlierAttempt(p.Mark, &p.ID)
 	var refused error
-	err = qs.shards.Apply(qs.shards.ByHash(hash), forNew(&p.Spec, g.AOFBytes), logged, func(s *store.Shard, now int64, fx *store.Effects) {
+	err = qs.shards.ApplyTo(p.Queue, qs.shards.ByHash(hash), forNew(&p.Spec, g.AOFBytes), logged, func(s *store.Shard, now int64, fx *store.Effects) {
 		length, waiting, refused = s.PushOnce(now, specs, p.Existing, earlier, fx)
 	})
 	return length, waiting, shards.FirstError(qs.gate.CountDisk(err), refused)

@@ -1,7 +1,6 @@
 package queueing
 
 import (
-	"math"
 	"slices"
 
 	"github.com/disqo/disqo/aof"
@@ -78,7 +77,7 @@ func (qs *Queues) Push(p *Push, logged *shards.AOFPos) (length, waiting int, err
 		specs[i].ID, specs[i].Body = spec.ID, body
 	}
 	var refused error
-	err = qs.shards.Apply(qs.shards.ByHash(hash), forNew(spec, g.AOFBytes), logged, func(s *store.Shard, now int64, fx *store.Effects) {
+	err = qs.shards.ApplyTo(p.Queue, qs.shards.ByHash(hash), forNew(spec, g.AOFBytes), logged, func(s *store.Shard, now int64, fx *store.Effects) {
 		length, waiting, refused = s.Push(now, specs, p.Existing, fx)
 	})
 	return length, waiting, shards.FirstError(qs.gate.CountDisk(err), refused)
@@ -124,73 +123,6 @@ func (qs *Queues) Find(name, body []byte, side store.Side, count int, found func
 	for from := 0; from >= 0 && from < count; {
 		qs.shards.ByQueue(name).Read(func(s *store.Shard) { from = s.Find(name, body, side, from, min(findBatch, count-from), found) })
 	}
-}
-
-// RemoveEqual deletes up to most jobs of a list that have the given body. It begins at the given end, and returns how
-// many it deleted. It needs a TxLock.
-func (qs *Queues) RemoveEqual(name, body []byte, side store.Side, most int) (deleted int, err error) {
-	var found []int
-	qs.Find(name, body, side, math.MaxInt32, func(at int) bool {
-		found = append(found, at-len(found)) // where it is when those before it are gone
-		return len(found) < most
-	})
-	return len(found), qs.remove(name, len(found), func(i int) (store.Side, int) { return side, found[i] })
-}
-
-// Trim deletes so many jobs at the left and at the right end of a list. It needs a TxLock.
-func (qs *Queues) Trim(name []byte, left, right int) error {
-	return qs.remove(name, left+right, func(i int) (store.Side, int) {
-		if i < left {
-			return store.Left, 0
-		}
-		return store.Right, 0
-	})
-}
-
-// DeleteLists deletes all queued jobs of some lists, and returns how many of the lists had any. It needs a TxLock.
-func (qs *Queues) DeleteLists(names [][]byte) (deleted int, err error) {
-	lengths, bytes := make(map[string]int, len(names)), 0
-	for _, name := range names {
-		if _, seen := lengths[string(name)]; !seen {
-			lengths[string(name)] = qs.shards.QueueLen(name)
-			bytes += lengths[string(name)] * qs.removalSize(name)
-		}
-	}
-	err = qs.shards.Reserve(shards.Reservation{Bytes: min(bytes, shards.AtomicAOFBytes), Class: aof.Urgent})
-	for i := 0; i < len(names) && err == nil; i++ {
-		if length := qs.shards.QueueLen(names[i]); length > 0 {
-			deleted++
-			if qs.shards.ExpiresAt(names[i]) != 0 { // jobs that return to the list must not inherit the time
-				err = qs.SetExpiry(names[i], 0)
-			}
-			if err == nil {
-				err = qs.Trim(names[i], length, 0)
-			}
-		}
-	}
-	return deleted, err
-}
-
-// remove deletes count jobs of a list. position says where the i-th one is when those before it are gone. The AOF's space
-// for all of them is reserved first, up to AtomicAOFBytes, so that a command is refused before it has changed anything.
-func (qs *Queues) remove(name []byte, count int, position func(i int) (store.Side, int)) error {
-	sh, size := qs.shards.ByQueue(name), qs.removalSize(name)
-	err := qs.shards.Reserve(shards.Reservation{Bytes: min(count*size, shards.AtomicAOFBytes), Class: aof.Urgent})
-	for from := 0; from < count && err == nil; from += listBatch {
-		end := min(count, from+listBatch)
-		err = qs.shards.Apply(sh, shards.Reservation{Bytes: (end - from) * size, Class: aof.Urgent}, nil, func(s *store.Shard, now int64, fx *store.Effects) {
-			for i := from; i < end; i++ {
-				side, at := position(i)
-				s.Remove(now, name, side, at, count, fx)
-			}
-		})
-	}
-	return err
-}
-
-// removalSize returns what the removal of an element usually writes to the AOF, in bytes.
-func (qs *Queues) removalSize(name []byte) int {
-	return store.RemovalSize(name, qs.DefaultCopies()) + aof.RecordOverhead
 }
 
 // SetFilledBy says at which end producers add to a list; 0 leaves that to the next push or pop. It reports whether the list has queued

@@ -11,9 +11,9 @@ import (
 // Move moves a job from one queue to another, and reports whether there was one. m.NewID is set by Move, so m can be used
 // for Block afterwards. look is called with the job, under the locks of two shards, so it must not block.
 func (qs *Queues) Move(m *store.Move, look func(*store.Job), logged *shards.AOFPos) (moved bool, err error) {
-	hash := qs.prepareMove(m)
+	qs.prepareMove(m)
 	var refused error
-	err = qs.shards.ChangeTwo(qs.shards.ByQueue(m.From), qs.shards.ByHash(hash), qs.forMove(m), logged, func(from, to *store.Shard, now int64, fx *store.Effects) {
+	err = qs.shards.ChangeQueues(m.From, m.To, qs.forMove(m), logged, func(from, to *store.Shard, now int64, fx *store.Effects) {
 		refused = store.ErrNoMemory
 		if to.MayName(m.To) {
 			moved, refused = store.MoveJob(now, from, to, m, look, fx)
@@ -22,8 +22,8 @@ func (qs *Queues) Move(m *store.Move, look func(*store.Job), logged *shards.AOFP
 	return moved, shards.FirstError(err, refused)
 }
 
-// prepareMove sets m.NewID, and returns the hash of m.To.
-func (qs *Queues) prepareMove(m *store.Move) (hash uint16) {
+// prepareMove sets m.NewID.
+func (qs *Queues) prepareMove(m *store.Move) {
 	hash, nonce := jobid.Hash16(m.To), m.Nonce
 	m.NewID = func(ttl uint32, atMostOnce bool) jobid.ID {
 		if nonce == 0 {
@@ -31,7 +31,6 @@ func (qs *Queues) prepareMove(m *store.Move) (hash uint16) {
 		}
 		return jobid.New(hash, [2]uint64{qs.peers.Self.Rand(), nonce}, qs.peers.Self.Prefix(), ttl, atMostOnce)
 	}
-	return hash
 }
 
 // ServeMover moves a job for a waiter whose turn has come. If the AOF has no space for that, the waiter gets the error.

@@ -38,7 +38,7 @@ func (qs *Queues) AddMembers(p *Push, members []store.Member, how store.Scoring,
 	}
 	earlier := qs.earlierAttempt(p.Mark, &members[0].NewID)
 	var refused error
-	err = qs.shards.Apply(qs.shards.ByHash(hash), forNew(&p.Spec, g.AOFBytes), logged, func(s *store.Shard, now int64, fx *store.Effects) {
+	err = qs.shards.ApplyTo(p.Queue, qs.shards.ByHash(hash), forNew(&p.Spec, g.AOFBytes), logged, func(s *store.Shard, now int64, fx *store.Effects) {
 		r, refused = s.AddMembers(now, &p.Spec, members, how, earlier, fx)
 	})
 	return r, shards.FirstError(qs.gate.CountDisk(err), refused)
@@ -69,15 +69,10 @@ func (qs *Queues) PrepareMembers(name []byte) (refused error) {
 func (qs *Queues) RemoveMembers(name []byte, members [][]byte, logged *shards.AOFPos) (removed int, err error) {
 	var refused error
 	need := shards.Reservation{Bytes: min(len(members)*qs.removalSize(name), shards.AtomicAOFBytes), Class: aof.Urgent}
-	err = qs.shards.Apply(qs.shards.ByQueue(name), need, logged, func(s *store.Shard, now int64, fx *store.Effects) {
+	err = qs.shards.ApplyTo(name, qs.shards.ByQueue(name), need, logged, func(s *store.Shard, now int64, fx *store.Effects) {
 		removed, refused = s.RemoveMembers(now, name, members, fx)
 	})
 	return removed, shards.FirstError(err, refused)
-}
-
-// RemoveRanks deletes n members of a sorted set, from a rank on. They must exist. It needs a TxLock.
-func (qs *Queues) RemoveRanks(name []byte, from, n int) error {
-	return qs.remove(name, n, func(int) (store.Side, int) { return store.Lowest, from })
 }
 
 // Members calls yield with n members of a sorted set, from a rank on, until yield returns false. They must exist. yield runs under the

@@ -15,7 +15,7 @@ type Version struct {
 // versionHere returns the version of a list.
 func (qs *Queries) versionHere(name []byte) (v Version) {
 	v.Source = qs.peers.Self.StartID + qs.leader.Epoch()
-	qs.shards.ReadSettled(qs.shards.ByQueue(name), func(s *store.Shard) { v.Version = s.Version(name) })
+	qs.shards.ReadQueue(name, func(s *store.Shard) { v.Version = s.Version(name) })
 	return v
 }
 

@@ -31,15 +31,18 @@ func (ss *Shards) Apply(sh *Shard, need Reservation, logged *AOFPos, do Change) 
 }
 
 // applyToTwo runs a change of one or two shards. The AOF gets the records of both as one batch, so a crash leaves all of the
-// change or nothing of it. second is nil if there is none.
-func (ss *Shards) applyToTwo(sh, second *Shard, need Reservation, logged *AOFPos, do Change) error {
+// change or nothing of it. second is nil if there is none. The change waits while one of the queues is busy.
+func (ss *Shards) applyToTwo(sh, second *Shard, need Reservation, logged *AOFPos, do Change, queues ...[]byte) error {
 	if ss.txLock != nil {
 		return ss.txLock.apply(ss, sh, second, need, do)
 	}
 	var out outcome
 	err := ss.applyUnlessTxLocked(sh, second, need, do, &out)
 	if err == errTxLocked {
-		err = ss.applyAfterTxLocks(sh, second, need, do, &out)
+		ss.retryWhile(func() bool {
+			err = ss.applyAfterTxLocks(sh, second, need, do, &out, queues)
+			return err == errTxLocked
+		})
 	}
 	if err == nil {
 		logged.Add(out.logged)
@@ -75,7 +78,8 @@ func (ss *Shards) applyUnlessTxLocked(sh, second *Shard, need Reservation, do Ch
 }
 
 // applyAfterTxLocks waits until no TxLock has the shards, and does the steps 1 to 4 of Apply before the next TxLock begins.
-func (ss *Shards) applyAfterTxLocks(sh, second *Shard, need Reservation, do Change, out *outcome) error {
+// It returns errTxLocked if one of the queues is busy.
+func (ss *Shards) applyAfterTxLocks(sh, second *Shard, need Reservation, do Change, out *outcome, queues [][]byte) error {
 	low, high := inOrder(sh, second)
 	low.gate.Lock()
 	defer low.gate.Unlock()
@@ -83,6 +87,10 @@ func (ss *Shards) applyAfterTxLocks(sh, second *Shard, need Reservation, do Chan
 		high.gate.Lock()
 		defer high.gate.Unlock()
 	}
+	if ss.anyBusy(queues) {
+		return errTxLocked
+	}
+	out.hasGates = true
 	return ss.applyUnlessTxLocked(sh, second, need, do, out)
 }
 
@@ -187,6 +195,7 @@ type outcome struct {
 	moved     []store.Moved  // moves that must be announced to other nodes
 	rare      *RareOutcome   // nil: there is none
 	nextTimer int64          // when the next timer of the shard ends, or never
+	hasGates  bool           // the change has passed the gates of its shards
 }
 
 // onlyTimers reports whether nothing is left to do but setting the timers.
@@ -217,7 +226,7 @@ func (ss *Shards) applyLocked(sh, second *Shard, j *Journal, need Reservation, d
 		defer unlock(sh, second)
 	}
 	switch {
-	case sh.txLocked, second != nil && second.txLocked:
+	case sh.needsGate() && !out.hasGates, second != nil && second.needsGate() && !out.hasGates:
 		return errTxLocked
 	case ss.journal.Load() != j:
 		return errAOFChanged
@@ -230,6 +239,9 @@ func (ss *Shards) applyLocked(sh, second *Shard, j *Journal, need Reservation, d
 	ss.run(sh, second, j, do, out)
 	return nil
 }
+
+// needsGate reports whether a change may have to wait. The shard's lock is held.
+func (sh *Shard) needsGate() bool { return sh.txLocked || sh.store.MayBeBusy() }
 
 // run runs a change, and moves to out what is to be done without the locks. Records and messages stay in sh.fx. The
 // locks of the shards are held.

@@ -158,9 +158,9 @@ func (ss *Shards) HasQueue(name []byte) (has bool) {
 	return has
 }
 
-// ReadSet calls look with a sorted set under its shard's lock, or returns store.ErrWrongType.
+// ReadSet calls look with a sorted set under its shard's lock, or returns store.ErrWrongType. It waits like ReadQueue.
 func (ss *Shards) ReadSet(name []byte, look func(*store.SortedSet)) (err error) {
-	ss.ReadSettled(ss.ByQueue(name), func(s *store.Shard) {
+	ss.ReadQueue(name, func(s *store.Shard) {
 		var set *store.SortedSet
 		if set, err = s.SortedSet(name); err == nil {
 			look(set)

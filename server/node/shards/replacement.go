@@ -2,6 +2,7 @@ package shards
 
 import (
 	"github.com/disqo/disqo/store"
+	"github.com/disqo/disqo/store/jobid"
 	"github.com/disqo/disqo/store/replacement"
 )
 
@@ -26,6 +27,47 @@ func (ss *Shards) With(r *replacement.Replacement) *Shards {
 func (ss *Shards) EndReplacement(r *replacement.Replacement) {
 	if r != nil && r.Close() {
 		ss.release(r)
+	}
+}
+
+// FinishReplacement is EndReplacement for a client's command. If the removals are very many, it waits for the additions and tells the
+// other holders in steps. Otherwise that would be left to the link that confirms the last copy.
+func (ss *Shards) FinishReplacement(r *replacement.Replacement) {
+	if r == nil || r.Removals() <= longSteps*ss.StepJobs() {
+		ss.EndReplacement(r)
+		return
+	}
+	ss.long.running.Add(1)
+	defer ss.long.running.Add(-1)
+	ss.waits.DeadlineIn(peersWait).Poll(func() bool { return !r.LacksCopies() })
+	if r.Close() {
+		ss.releaseInSteps(r.Settle())
+	}
+}
+
+func (ss *Shards) releaseInSteps(ids []jobid.ID) {
+	used := map[*Shard]bool{}
+	for len(ids) > 0 {
+		sh, n := ss.ByHash(ids[0].Hash()), 1
+		for n < min(len(ids), ss.StepJobs()) && ss.ByHash(ids[n].Hash()) == sh {
+			n++
+		}
+		ss.awaitPeers(sh, (*store.Shard).MayStep)
+		err := ss.Apply(sh, ForJobs(n), &AOFPos{}, func(s *store.Shard, now int64, fx *store.Effects) {
+			s.BeginStep()
+			defer s.EndStep(now)
+			s.Release(now, ids[:n], fx)
+		})
+		if err != nil {
+			ss.releaseAll(ids)
+			return
+		}
+		ids, used[sh] = ids[n:], true
+	}
+	for _, sh := range ss.all {
+		if used[sh] {
+			ss.awaitPeers(sh, (*store.Shard).StepsConfirmed)
+		}
 	}
 }
 
@@ -62,7 +104,7 @@ func (ss *Shards) Replacing() *Shards {
 		return ss
 	}
 	r, h := ss.BeginReplacement(), ss.txLock
-	h.after = append(h.after, func() { h.outer.EndReplacement(r) })
+	h.after = append(h.after, func() { h.outer.FinishReplacement(r) })
 	return ss.With(r)
 }
 
@@ -74,8 +116,10 @@ func (ss *Shards) runReplacing(sh *Shard, now int64, do Change) {
 }
 
 // release lets the other holders hear of the removals of a Replacement that is safe.
-func (ss *Shards) release(r *replacement.Replacement) {
-	for ids := r.Settle(); len(ids) > 0; {
+func (ss *Shards) release(r *replacement.Replacement) { ss.releaseAll(r.Settle()) }
+
+func (ss *Shards) releaseAll(ids []jobid.ID) {
+	for len(ids) > 0 {
 		sh, batch := ss.FirstBatch(ids)
 		ids = ids[len(batch):]
 		ss.ApplyUnlogged(sh, func(s *store.Shard, now int64, fx *store.Effects) { s.Release(now, batch, fx) })

@@ -39,6 +39,7 @@ type state struct {
 
 	node    Node
 	clock   clock.Clock
+	waits   *clock.Waits
 	alarm   *clock.Alarm
 	peers   *peers.Peers
 	plain   *Shards // without a TxLock or a Replacement
@@ -58,13 +59,14 @@ type state struct {
 	evicting        atomic.Bool // see evictFinished
 	noEviction      atomic.Bool
 	defrag          defrag
+	long            longWork
 }
 
 const maxOrphanAcks = 100_000 // 200 bytes each
 
 // New returns count empty shards; count is a power of two. Call SetMaxQueues and SetMaxMemory next.
-func New(n Node, c clock.Clock, alarm *clock.Alarm, p *peers.Peers, count int) *Shards {
-	ss := &Shards{state: &state{node: n, clock: c, alarm: alarm, peers: p, HashShift: uint(16 - bits.TrailingZeros(uint(count)))}}
+func New(n Node, c clock.Clock, w *clock.Waits, alarm *clock.Alarm, p *peers.Peers, count int) *Shards {
+	ss := &Shards{state: &state{node: n, clock: c, waits: w, alarm: alarm, peers: p, HashShift: uint(16 - bits.TrailingZeros(uint(count)))}}
 	ss.plain = ss
 	ss.SetPolicy(store.Policy{})
 	ss.orphanAcks.SetMax(maxOrphanAcks)

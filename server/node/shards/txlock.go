@@ -18,12 +18,15 @@ const AtomicAOFBytes = 32 << 20
 //   - Waiting consumers get jobs only after the last change.
 //
 // Meanwhile the owner must not wait for anything but space in the AOF. Only one goroutine may use a TxLock, and it can be
-// used again after End.
+// used again after End. A very long one keeps only its queues; see steps.go.
 type TxLock struct {
 	outer, inner Shards // without and with this transaction lock
 
+	queues   [][]byte // that the owner has named
+	scope    Scope
+	steps    stepping
 	shards   []*Shard      // in the order in which they are locked
-	journal  *Journal      // the AOF at Begin, or nil; it is not switched off before End
+	journal  *Journal      // the AOF, or nil; it is not switched off while the gates are closed
 	reserved Reservation   // for the records in fx and those of the next changes
 	fx       store.Effects // the records and messages so far, and the queues that are still to be served
 	frame    []byte        // buffer for messages
@@ -52,8 +55,9 @@ func (ss *Shards) Reserve(need Reservation) error { return ss.txLock.reserve(nee
 // AfterTxLock calls do when the shards are free. It needs a TxLock.
 func (ss *Shards) AfterTxLock(do func()) { ss.txLock.after = append(ss.txLock.after, do) }
 
-// Include adds the shard of a queue to those that Begin takes.
+// Include adds the shard of a queue to those that Begin takes. The name must stay valid until End.
 func (h *TxLock) Include(queue []byte) {
+	h.queues = append(h.queues, queue)
 	sh := h.outer.ByQueue(queue)
 	at, found := slices.BinarySearchFunc(h.shards, sh, func(a, b *Shard) int { return cmp.Compare(a.number, b.number) })
 	if !found {
@@ -61,71 +65,124 @@ func (h *TxLock) Include(queue []byte) {
 	}
 }
 
-// IncludeAll makes Begin take all shards.
-func (h *TxLock) IncludeAll() {
-	h.shards = append(h.shards[:0], h.outer.all...)
+// Scope says what the owner of a TxLock uses besides the queues that it has named.
+type Scope uint8
+
+// The scopes.
+const (
+	NamedQueues        Scope = iota
+	AnyJobs                  // jobs in all shards
+	AllListsFirst            // also all lists, but only in its first command
+	AllListsThroughout       // also later, so commands for any queue wait during its pauses
+)
+
+// Widen sets the scope. Beyond NamedQueues, Begin takes all shards.
+func (h *TxLock) Widen(scope Scope) {
+	h.scope = scope
+	if scope != NamedQueues {
+		h.shards = append(h.shards[:0], h.outer.all...)
+	}
 }
 
-// Begin takes the shards. writes says that the owner will change something.
+// Begin waits until none of its queues is busy, and takes the shards. writes says that the owner will change something.
 // An error means that the AOF has no space for that: the TxLock has ended then.
 func (h *TxLock) Begin(writes bool) error {
-	// If the disk is full, wait here and not behind the gates, where the compactor cannot make space.
-	if j := h.outer.journal.Load(); writes && j != nil {
-		if err := j.reserve(ForJobs(1)); err == nil {
-			j.unreserve(ForJobs(1))
-		} else if h.outer.journal.Load() == j {
-			h.shards = h.shards[:0]
+	if writes {
+		if err := h.awaitSpace(ForJobs(1)); err != nil {
+			h.reset()
 			return err
 		}
 	}
-	for _, sh := range h.shards {
-		sh.gate.Lock()
-		sh.setTxLocked(true)
+	for h.closeGates() && h.mustWait() {
+		h.openGates()
+		h.outer.retryWhile(h.mustWait)
 	}
-	h.journal = h.outer.journal.Load()
 	return nil
 }
 
-func (sh *Shard) setTxLocked(txLocked bool) {
-	sh.mu.Lock()
-	defer sh.mu.Unlock()
-	sh.txLocked = txLocked
+// awaitSpace waits if the disk is full. Behind the gates, the compactor could not make space.
+func (h *TxLock) awaitSpace(need Reservation) error {
+	j := h.outer.journal.Load()
+	err := j.reserve(need)
+	if err == nil {
+		j.unreserve(need)
+	} else if h.outer.journal.Load() != j {
+		return nil
+	}
+	return err
+}
+
+// closeGates takes the shards, and reports whether one of them may have a busy queue.
+func (h *TxLock) closeGates() (mayBeBusy bool) {
+	for _, sh := range h.shards {
+		sh.gate.Lock()
+		sh.mu.Lock()
+		sh.txLocked, mayBeBusy = true, mayBeBusy || sh.store.MayBeBusy()
+		sh.mu.Unlock()
+	}
+	h.journal = h.outer.journal.Load()
+	return mayBeBusy
+}
+
+// openGates appends the records so far, and frees the shards.
+func (h *TxLock) openGates() {
+	h.flush()
+	for _, sh := range h.shards {
+		sh.mu.Lock()
+		sh.txLocked = false
+		sh.mu.Unlock()
+		sh.gate.Unlock()
+	}
 }
 
 // End serves the waiting consumers, writes to the AOF, and releases the shards. It adds to logged what must be safe before
 // the owner's client may get its answers.
 func (h *TxLock) End(logged *AOFPos) {
+	defer h.reset()
+	for _, sh := range h.steps.shards { // a failover after the answer must not undo the last steps
+		_ = h.pause(Reservation{}, sh, (*store.Shard).StepsConfirmed) // only a reservation can fail
+	}
 	h.release()
 	logged.Add(h.logged)
+	h.carryOut()
+	for _, do := range h.after {
+		do()
+	}
+}
+
+// carryOut does the steps 5 and 6 of Apply for the changes so far. The gates are open.
+func (h *TxLock) carryOut() {
 	for i := range h.outcomes {
 		h.outcomes[i].logged = h.logged
 		h.outer.carryOut(&h.outcomes[i])
 	}
-	for _, do := range h.after {
-		do()
-	}
-	h.after = nil
-	clear(h.outcomes)
-	h.outcomes, h.logged = h.outcomes[:0], (AOFPos{})
-	if cap(h.outcomes) > keptOutcomes {
-		h.outcomes = nil
-	}
+	h.outcomes = emptied(h.outcomes)
 }
 
-// keptOutcomes is for how many changes a TxLock keeps memory after End.
-const keptOutcomes = 8
+// reset prepares the next use.
+func (h *TxLock) reset() {
+	h.queues, h.scope, h.steps, h.shards = emptied(h.queues), NamedQueues, stepping{}, h.shards[:0]
+	h.journal, h.fx.Unserved, h.serving, h.after, h.logged = nil, nil, false, nil, AOFPos{}
+}
+
+// keptEntries is for how many changes and queues a TxLock keeps memory after End.
+const keptEntries = 8
+
+func emptied[T any](list []T) []T {
+	if cap(list) > keptEntries {
+		return nil
+	}
+	clear(list)
+	return list[:0]
+}
 
 // release serves the waiting consumers, appends the records, and frees the shards. It frees them even if a change panics.
 func (h *TxLock) release() {
-	defer func() {
-		h.flush()
-		for _, sh := range h.shards {
-			sh.setTxLocked(false)
-			sh.gate.Unlock()
-		}
-		h.shards, h.journal, h.fx.Unserved, h.serving = h.shards[:0], nil, nil, false
-	}()
+	defer h.openGates()
 	h.serving = true
+	if h.steps.locked {
+		h.unlockQueues()
+	}
 	for _, queue := range h.fx.Unserved {
 		name := []byte(queue)
 		h.run(&h.outer, h.outer.ByQueue(name), nil, func(s *store.Shard, now int64, fx *store.Effects) { s.Serve(now, name, fx) })
@@ -140,7 +197,15 @@ func (h *TxLock) apply(ss *Shards, sh, second *Shard, need Reservation, do Chang
 	if err := h.reserve(need); err != nil {
 		return err
 	}
-	h.run(ss, sh, second, do)
+	if !h.steps.locked {
+		h.run(ss, sh, second, do)
+		return nil
+	}
+	h.run(ss, sh, second, func(s *store.Shard, now int64, fx *store.Effects) {
+		s.SetOwnerRuns(true)
+		defer s.SetOwnerRuns(false)
+		do(s, now, fx)
+	})
 	return nil
 }
 
@@ -190,7 +255,7 @@ func (h *TxLock) run(ss *Shards, sh, second *Shard, do Change) {
 func (h *TxLock) keep(fx *store.Effects) {
 	h.fx.Journal.Take(&fx.Journal)
 	h.fx.Outbox.Take(&fx.Outbox)
-	h.fx.Unserved = append(h.fx.Unserved, fx.Unserved...)
+	h.fx.Unserved = append(h.fx.Unserved, slices.Compact(fx.Unserved)...)
 	fx.Unserved, fx.Postpone = nil, false
 }
 

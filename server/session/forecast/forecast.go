@@ -34,6 +34,7 @@ type Forecast struct {
 	refusal        error
 	added, removed store.Load // with bytes of memory
 	unsized        int64      // removed jobs that only other nodes hold
+	taken          int        // removed elements
 	jobs           []Job
 	queues         map[string]*queue
 	ended          map[jobid.ID]bool

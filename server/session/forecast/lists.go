@@ -90,8 +90,15 @@ func (f *Forecast) elementAt(q *queue, at int) (e element) {
 	return e
 }
 
+// pauseEvery is after how many removed elements a forecast lets other clients use the shards.
+const pauseEvery = 32 << 10
+
 // take removes the element at a position that the queue has.
 func (f *Forecast) take(q *queue, at int, popped bool) {
+	f.taken++
+	if f.taken%pauseEvery == 0 && f.Node.Shards.BeginLongRead() {
+		f.Node.Shards.Pause()
+	}
 	f.remove(q, f.elementAt(q, at), popped)
 	if body, isNew := q.bodies[at]; isNew {
 		delete(q.members, string(body))

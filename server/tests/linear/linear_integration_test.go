@@ -16,3 +16,10 @@ func TestCommandsAreLinearizableOnEachSetup(t *testing.T) { checkSetups(t, *runs
 func checkSetups(t *testing.T, runs int) {
 	servertest.OnEachSetup(t, func(t *testing.T, nodes *servertest.Nodes) { check(t, nodes, runs) })
 }
+
+// Here each command for more than two elements goes in steps, as those for very long lists do.
+func TestStepsAreLinearizable(t *testing.T) {
+	nodes := servertest.StartNodes(t, 1)
+	nodes.Use(func(s *servertest.Server) { s.Broker.Node.Shards.SetStep(2) })
+	check(t, nodes, *runs)
+}

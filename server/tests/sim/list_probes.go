@@ -40,6 +40,7 @@ func (s *sim) probeLists() {
 	l.expect(l.lists[0].delete(), l.lists[1].delete(), l.lists[2].delete(), l.deleteSet())
 	l.tryToLose()
 	l.probeSets()
+	l.probeSteps()
 	for _, p := range s.procs {
 		if c := l.conns[p]; c != nil {
 			c.hangUp()

@@ -126,7 +126,12 @@ func (s *Shard) collect(now int64, h uint32, fx *model.Effects) {
 }
 
 // collectInTurn tells the holders of an acknowledgement now, or at its turn, so that very many of them do not flood the links.
+// The steps of long work have a pace of their own.
 func (s *Shard) collectInTurn(now int64, h uint32, fx *model.Effects) {
+	if s.AddToStep(h) {
+		s.collect(now, h, fx)
+		return
+	}
 	if at := s.ackPace.turn(now); at > now {
 		s.Reschedule(h, func() { s.Copies(h).Schedule(at) })
 		return

@@ -67,6 +67,15 @@ func (s *Shard) Remove(now int64, name []byte, side model.Side, at, total int, f
 	s.removeJob(now, q, q.At(side, at), total, fx)
 }
 
+// RemoveNext deletes the next n jobs of a Snapshot.
+func (s *Shard) RemoveNext(now int64, p *queues.Snapshot, n int, fx *model.Effects) {
+	for range n {
+		if h := s.TakeFirst(p); h != 0 {
+			s.purgeJob(now, h, s.JobQueue(s.Slot(h)), model.Purgeable, fx)
+		}
+	}
+}
+
 // removeJob deletes one of total elements. If these are many, their holders are told at a limited pace.
 func (s *Shard) removeJob(now int64, q *queues.Queue, h uint32, total int, fx *model.Effects) {
 	if total > paceBurst {
@@ -104,19 +113,41 @@ func (s *Shard) SetExpiry(now int64, name []byte, at int64, fx *model.Effects) {
 	}
 }
 
-// ExpireLists deletes up to n jobs of lists whose time has come, and reports whether more are due. It spares jobs that were
-// added after that time, on the other side of a partition.
+// ExpireLists is ExpireShortLists for the timers, which also take a step with a long list.
 func (s *Shard) ExpireLists(now int64, n int, fx *model.Effects) (more bool) {
-	for ; s.NextExpiry() != 0 && s.NextExpiry() <= now && s.View().Role.Decides(); n-- {
+	if s.NextExpiry() == 0 || !s.View().Role.Decides() {
+		return false
+	}
+	if q := s.TakeExpiryTurn(now); q != nil {
+		s.BeginStep()
+		for i := 0; i < queues.StepJobs && s.IsExpiring(q); i++ {
+			s.expireNext(now, q, fx)
+		}
+		s.EndStep(now)
+	}
+	return s.ExpireShortLists(now, n, fx)
+}
+
+// ExpireShortLists deletes up to n jobs of lists whose time has come, and reports whether more are due. A long list only becomes busy.
+func (s *Shard) ExpireShortLists(now int64, n int, fx *model.Effects) (more bool) {
+	for ; s.NextNewExpiry() != 0 && s.NextNewExpiry() <= now && s.View().Role.Decides(); n-- {
 		if n <= 0 {
 			return true
 		}
-		switch q, h, done := s.StepExpiry(); {
-		case done:
-			s.changeExpiry(now, q, 0, fx)
-		case h != 0:
-			s.expireJob(now, h, q, fx)
+		if q := s.FirstExpired(now); q != nil {
+			s.expireNext(now, q, fx)
 		}
 	}
 	return false
+}
+
+// expireNext looks at one job of a list whose time has come. It spares jobs that were added after that time, on the other side of
+// a partition.
+func (s *Shard) expireNext(now int64, q *queues.Queue, fx *model.Effects) {
+	switch h, done := s.StepExpiry(q); {
+	case done:
+		s.changeExpiry(now, q, 0, fx)
+	case h != 0:
+		s.expireJob(now, h, q, fx)
+	}
 }

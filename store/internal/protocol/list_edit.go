@@ -62,30 +62,46 @@ func (s *Shard) addBeside(now int64, q *queues.Queue, h uint32, spec *model.Spec
 	return waits, err
 }
 
-// ShiftJob moves a queued job to the place that a shift names. m has no sides. A list that was empty gets the direction of the
-// job's list. Pauses do not count.
-func ShiftJob(now int64, from, to *Shard, m *model.Move, shift *queues.Shift, fx *model.Effects) error {
-	h := from.Handle(&shift.ID)
-	q, err := to.target(m.To)
-	if err != nil {
-		return err
+// ShiftJob moves a queued job to another position in its list. m has no sides. Pauses do not count.
+func (s *Shard) ShiftJob(now int64, m *model.Move, shift *queues.Shift, fx *model.Effects) error {
+	q, err := s.target(m.To)
+	if err == nil {
+		s.RecordList(q, fx)
+		shiftJob(now, s, s, s.Handle(&shift.ID), q, m, func(j *table.Slot) { j.SetPosition(shift.To) }, fx)
 	}
-	j, p := from.Slot(h), shift.To
-	if p == nil {
-		p = from.PositionOf(h)
-	}
-	to.MakeLive(q, now)
-	if q.Len() == 0 {
-		source := from.JobQueue(j)
-		from.FixTail(source, fx)
-		if to.CopyDirection(q, source, fx) {
-			to.announceTurn(now, q, fx)
+	return err
+}
+
+// RenameNext moves the next n jobs of a Snapshot to another list, where they keep their positions. That list gets the direction of theirs
+// with the first job of the Move, which has no sides. Pauses do not count.
+func RenameNext(now int64, from, to *Shard, m *model.Move, p *queues.Snapshot, n int, fx *model.Effects) error {
+	for range n {
+		h := from.TakeFirst(p)
+		if h == 0 {
+			continue
 		}
-	} else {
-		to.RecordList(q, fx)
+		q, err := to.target(m.To)
+		if err != nil {
+			return err
+		}
+		to.MakeLive(q, now)
+		if source := from.JobQueue(from.Slot(h)); m.Moved.IsZero() {
+			from.FixTail(source, fx)
+			if to.CopyDirection(q, source, fx) {
+				to.announceTurn(now, q, fx)
+			}
+		}
+		if q.Len() > 0 {
+			to.RecordList(q, fx)
+		}
+		place, rank := from.PlaceOf(h), from.Slot(h).ID().Rank()
+		shiftJob(now, from, to, h, q, m, func(j *table.Slot) { j.SetPlaceAndRank(place, rank) }, fx)
 	}
-	to.NoteForeign(from.PlaceOf(h) + 1)
-	relocate(now, from, to, h, q, m, func(j *table.Slot) { j.SetPosition(p) }, fx)
-	to.serveWaiters(now, q, fx)
 	return nil
+}
+
+func shiftJob(now int64, from, to *Shard, h uint32, q *queues.Queue, m *model.Move, place func(*table.Slot), fx *model.Effects) {
+	to.NoteForeign(from.PlaceOf(h) + 1)
+	relocate(now, from, to, h, q, m, place, fx)
+	to.serveWaiters(now, q, fx)
 }

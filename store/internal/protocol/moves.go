@@ -151,6 +151,9 @@ func relocate(now int64, from, to *Shard, h uint32, q *queues.Queue, m *model.Mo
 func ServeMover(now int64, from, to *Shard, mover model.Mover, refused error, fx *model.Effects) {
 	t := mover.(*queues.Ticket)
 	m := t.Move()
+	if to.DeferMover(m.To, mover) {
+		return
+	}
 	if q := t.Queue(); q != nil && q.NextWaiter() == t && from.Deliverable(now, q) {
 		from.endWait(q, t, fx)
 		if t.Waiter().Claim() {

@@ -138,7 +138,8 @@ func (s *Shard) ResumeReplacement(r *replacement.Replacement, fx *model.Effects)
 	})
 }
 
-// Release lets the timers tell other nodes of removals whose Replacement is safe. It writes nothing to the AOF.
+// Release lets the timers tell other nodes of removals whose Replacement is safe. It writes nothing to the AOF, except in a step
+// of long work, which tells them at once.
 func (s *Shard) Release(now int64, ids []jobid.ID, fx *model.Effects) {
 	for i := range ids {
 		id := &ids[i]
@@ -148,6 +149,8 @@ func (s *Shard) Release(now int64, ids []jobid.ID, fx *model.Effects) {
 			s.Reschedule(h, func() { c.ResumeCollecting(now) })
 			if s.View().Ending {
 				s.entrustAcked(now, h, fx)
+			} else if s.AddToStep(h) {
+				s.collect(now, h, fx)
 			}
 		} else if o := s.orphanAcks[*id]; o != nil {
 			o.ptime, s.orphanNext = now, now

@@ -6,7 +6,7 @@ import "github.com/disqo/disqo/store/model"
 
 // HasJobToDeliver reports whether a live queue has a job for a consumer, apart from its limits. A node without a majority has none.
 func (s *Registry) HasJobToDeliver(q *Queue) bool {
-	return q.jobs.Len() > 0 && q.pause&model.PauseOut == 0 && !s.View().Minority
+	return q.jobs.Len() > 0 && q.pause&model.PauseOut == 0 && !s.isLockedOut(q) && !s.View().Minority
 }
 
 // Deliverable reports whether a live queue has a job for a consumer now.

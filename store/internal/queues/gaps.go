@@ -61,11 +61,11 @@ func (s *Registry) between(jobs *line.Line, i int) *big.Int {
 	return low.Add(low, gap)
 }
 
-// Shift moves a job to another position, or with its position to another list.
+// Shift moves a job to another position in its list.
 type Shift struct {
 	ID   jobid.ID
-	Size int      // of its body
-	To   *big.Int // nil: it keeps its position
+	Size int // of its body
+	To   *big.Int
 }
 
 // Spread returns the shifts that make space in a gap. The list keeps its order after each of them.

@@ -51,6 +51,9 @@ func (s *Registry) unschedule(h uint32, j *table.Slot) {
 func (s *Registry) InsertJob(h uint32, j *table.Slot, q *Queue) {
 	s.Register(h, j)
 	q.refs++
+	if q.locked {
+		s.noteLater(q, h)
+	}
 	s.touched.touch(q.num)
 	s.countKind(q, h, j, 1)
 	if !q.list.unshared {

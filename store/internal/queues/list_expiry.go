@@ -1,6 +1,7 @@
 package queues
 
 import (
+	"cmp"
 	"maps"
 	"slices"
 
@@ -32,6 +33,11 @@ type expiries struct {
 	next  int64           // its time; 0: there is none
 	held  []*Queue        // their time has come, and the leader may still gather elements of them
 
+	// A list that is long or locked when its time comes leaves the tree. Such lists take turns, and only the timers delete their jobs.
+	long   []*Queue // nil if there is none
+	stepAt int64    // when the first one has its turn
+	due    int64    // the earlier one of next and stepAt
+
 	dropped int64 // the latest stamp that this node has forgotten, and others may still have
 }
 
@@ -46,7 +52,7 @@ func (x *expiries) set(q *Queue, at int64) {
 		x.lists = tree.New(expiresBefore)
 	}
 	e := q.list.expiry
-	x.lists.Delete(q)
+	x.remove(q)
 	e.at, e.spared = at, 0
 	if at != 0 {
 		x.lists.Set(q)
@@ -54,16 +60,30 @@ func (x *expiries) set(q *Queue, at int64) {
 	x.findNext()
 }
 
+func (x *expiries) remove(q *Queue) {
+	x.lists.Delete(q)
+	if i := slices.Index(x.long, q); i >= 0 {
+		x.long = slices.Delete(x.long, i, i+1)
+	}
+	if len(x.long) == 0 {
+		x.long = nil
+	}
+}
+
 func (x *expiries) findNext() {
 	x.next = 0
 	if first, ok := x.lists.Min(); ok {
 		x.next = first.list.expiry.at
 	}
+	x.due = x.next
+	if x.long != nil {
+		x.due = min(cmp.Or(x.next, x.stepAt), x.stepAt)
+	}
 }
 
 // hold sets a list aside whose queued jobs have expired. It keeps its time.
 func (x *expiries) hold(q *Queue) {
-	x.lists.Delete(q)
+	x.remove(q)
 	x.held = append(x.held, q)
 	x.findNext()
 }
@@ -82,8 +102,60 @@ func (l *list) expiresAt() int64 {
 	return l.expiry.at
 }
 
-// NextExpiry returns when the next list expires, in milliseconds; 0 if none does.
-func (s *Registry) NextExpiry() int64 { return s.expiries.next }
+// NextExpiry returns when the next list expires or a long one has its turn, in milliseconds; 0: never.
+func (s *Registry) NextExpiry() int64 { return s.expiries.due }
+
+// NextNewExpiry is NextExpiry without the lists that expire in steps.
+func (s *Registry) NextNewExpiry() int64 { return s.expiries.next }
+
+// Times in milliseconds.
+const (
+	expiryTurn  = 2      // between two steps, so that commands get the shard about half of the time
+	expiryStall = 10_000 // if a step is so late, for example on a full disk, commands no longer wait for it
+)
+
+// FirstExpired returns the list of NextNewExpiry, whose time must have come. If that must expire in steps, it sees to that and returns nil.
+func (s *Registry) FirstExpired(now int64) *Queue {
+	x := &s.expiries
+	q, _ := x.lists.Min()
+	if isLong := q.live && q.Len() > StepJobs; !isLong && !q.locked {
+		return q
+	}
+	x.lists.Delete(q)
+	x.long, x.stepAt = append(x.long, q), now
+	x.findNext()
+	return nil
+}
+
+// TakeExpiryTurn returns the list whose next step of expiry is due, or nil.
+func (s *Registry) TakeExpiryTurn(now int64) *Queue {
+	x := &s.expiries
+	if x.long == nil || now < x.stepAt {
+		return nil
+	}
+	x.stepAt = now + expiryTurn
+	x.findNext()
+	if !s.MayStep(now) {
+		return nil
+	}
+	q := x.long[0]
+	x.long = append(x.long[1:], q)
+	if q.locked {
+		return nil
+	}
+	return q
+}
+
+// IsExpiring reports whether the list of the last TakeExpiryTurn needs further steps.
+func (s *Registry) IsExpiring(q *Queue) bool {
+	long := s.expiries.long
+	return long != nil && long[len(long)-1] == q
+}
+
+// expiresInSteps reports whether this node is working on the long lists whose time has come.
+func (s *Registry) expiresInSteps(now int64) bool {
+	return s.expiries.long != nil && s.View().Role.Decides() && now < s.expiries.stepAt+expiryStall
+}
 
 // ExpiresAt returns when a list expires, in milliseconds; 0 if it does not, or has no queued job.
 func (s *Registry) ExpiresAt(name []byte) int64 {
@@ -231,24 +303,23 @@ func (s *Registry) MergeList(now int64, from uint16, m *wire.List, fx *model.Eff
 	s.storeExpiry(q, at, m.Stamp, fx)
 }
 
-// StepExpiry looks at one job of the list that expires next, whose time must have come. h is a job that the caller must delete, or 0.
+// StepExpiry looks at one job of a list whose time has come. h is a job that the caller must delete, or 0.
 // done says that only jobs are left that were added after the time: the caller must remove the time then. While the leader gathers, such a
 // list is set aside instead, because further elements may arrive.
-func (s *Registry) StepExpiry() (q *Queue, h uint32, done bool) {
-	q, _ = s.expiries.lists.Min()
+func (s *Registry) StepExpiry(q *Queue) (h uint32, done bool) {
 	e := q.list.expiry
 	if !q.live || e.spared >= q.jobs.Len() {
 		if s.View().Gathering {
 			s.expiries.hold(q)
 		}
-		return q, 0, !s.View().Gathering
+		return 0, !s.View().Gathering
 	}
 	h = q.Queued(e.spared)
 	if s.Added(h)/1e6 > max(s.ToClusterTime(e.at), e.stamp) {
 		e.spared++
-		return q, 0, false
+		return 0, false
 	}
-	return q, h, false
+	return h, false
 }
 
 // ResumeExpiries goes on with the lists that StepExpiry has set aside, once the leader has gathered all elements.

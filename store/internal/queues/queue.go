@@ -34,6 +34,8 @@ type Registry struct {
 	loadedLists    map[string]loadedList // while loading: what the AOF says about lists, by queue
 	loadedExpiries map[string]expiry     // the same for their expiry times
 	expiries       expiries
+	locks          queueLocks
+	steps          steps
 	changes        changes
 	marks          marks
 	staging        staging
@@ -66,6 +68,7 @@ type Queue struct {
 	bytes         int64  // of the bodies of those that are not acknowledged
 	live          bool
 	unserved      bool            // it may have both jobs and waiters, because Serve or ServeMover is about to be called
+	locked        bool            // a command changes it in steps; see locks.go
 	hasQueued     bool            // the directory counts it as a list of its database
 	hasAsked      bool            // VisitUnasked has nothing to do for it; such queues are last in Registry.waited
 	operatorPause model.Pause     // what PAUSE has set
@@ -112,6 +115,7 @@ func (s *Registry) Intern(name []byte) (*Queue, error) {
 		return nil, model.ErrTooManyQueues
 	}
 	q := &Queue{name: string(name)}
+	_, q.locked = s.locks.byName[q.name]
 	q.list.version.changedAt, q.list.mark = s.changes.forgotten, s.marks.of(name)
 	if k := len(s.freeQueues); k > 0 {
 		q.num = s.freeQueues[k-1]

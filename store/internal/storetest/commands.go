@@ -48,7 +48,7 @@ func (r *Shard) InsertAt(list string, g queues.Gap, body string) (shifted int) {
 	before, shifts := r.FromLeft(list), r.S.Spread([]byte(list), g)
 	m := &model.Move{To: []byte(list), NewID: func(uint32, bool) jobid.ID { return r.ID(list, false) }}
 	for i := range shifts {
-		require.NoError(r.T, protocol.ShiftJob(r.Now, r.S, r.S, m, &shifts[i], &r.Fx))
+		require.NoError(r.T, r.S.ShiftJob(r.Now, m, &shifts[i], &r.Fx))
 		if len(shifts) < 20 {
 			require.Equal(r.T, before, r.FromLeft(list), "the order holds after each shift")
 		}

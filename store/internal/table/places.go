@@ -84,8 +84,14 @@ func (s *slots) PositionOf(h uint32) *big.Int {
 // SetPosition gives a job a position before it is inserted into the table.
 func (j *Slot) SetPosition(p *big.Int) {
 	ctime := new(big.Int).Rsh(p, 64)
-	j.ctime = ctime.Int64()
-	j.id.SetRank(new(big.Int).Sub(p, ctime.Lsh(ctime, 64)).Uint64())
+	place := ctime.Int64()
+	j.SetPlaceAndRank(place, new(big.Int).Sub(p, ctime.Lsh(ctime, 64)).Uint64())
+}
+
+// SetPlaceAndRank is SetPosition for the two halves of a position.
+func (j *Slot) SetPlaceAndRank(place int64, rank uint64) {
+	j.ctime = place
+	j.id.SetRank(rank)
 	if j.IsEndless() {
 		j.etime = max(j.etime, foreverFrom(j.ctime/1e6))
 	}

@@ -1,0 +1,171 @@
+package queueing
+
+import (
+	"cmp"
+	"slices"
+
+	"github.com/disqo/disqo/aof"
+	"github.com/disqo/disqo/server/node/shards"
+	"github.com/disqo/disqo/store"
+)
+
+// The methods in this file delete elements of lists and sorted sets. They need a TxLock, which goes in steps if the elements are very many.
+
+// Trim deletes so many jobs at the left and at the right end of a list.
+func (qs *Queues) Trim(name []byte, left, right int) error {
+	if err := qs.planRemoval(name, left+right); err != nil {
+		return err
+	}
+	return qs.removeRuns(name, store.Run{Side: store.Left, Count: left}, store.Run{Side: store.Right, Count: right})
+}
+
+// RemoveRanks deletes n members of a sorted set, from a rank on. They must exist.
+func (qs *Queues) RemoveRanks(name []byte, from, n int) error {
+	if err := qs.planRemoval(name, n); err != nil {
+		return err
+	}
+	return qs.removeRuns(name, store.Run{Side: store.Lowest, From: from, Count: n}, store.Run{})
+}
+
+// comparesPerChange is about how many jobs can be compared in the time that it takes to delete one.
+const comparesPerChange = 64
+
+// RemoveEqual deletes up to most jobs of a list that have the given body. It begins at the given end, and returns how many it deleted.
+func (qs *Queues) RemoveEqual(name, body []byte, side store.Side, most int) (deleted int, err error) {
+	var found []int
+	near := comparesPerChange * qs.shards.StepJobs()
+	qs.Find(name, body, side, near, func(at int) bool {
+		found = append(found, at-len(found)) // where it is when those before it are gone
+		return len(found) < most
+	})
+	incomplete := len(found) < most && qs.shards.QueueLen(name) > near
+	if incomplete || len(found) > qs.shards.StepJobs() {
+		return qs.removeEqualInSteps(name, body, side, most)
+	}
+	if err := qs.planRemoval(name, len(found)); err != nil {
+		return 0, err
+	}
+	return len(found), qs.removeAt(name, len(found), func(i int) (store.Side, int) { return side, found[i] })
+}
+
+// removeEqualInSteps is RemoveEqual for a long search, or for many matches.
+func (qs *Queues) removeEqualInSteps(name, body []byte, side store.Side, most int) (deleted int, err error) {
+	pauses := qs.shards.BeginLongRead()
+	jobs := qs.snapshot(name, store.Run{Side: side, Count: qs.shards.QueueLen(name)})
+	for done := false; !done; {
+		qs.shards.ByQueue(name).Read(func(s *store.Shard) { done = s.Narrow(jobs, body, most, comparesPerChange*qs.shards.StepJobs()) })
+		if pauses && !done {
+			qs.shards.Pause()
+		}
+	}
+	deleted = jobs.Len()
+	if err := qs.planRemoval(name, deleted); err != nil {
+		return 0, err
+	}
+	qs.shards.ApplyUnlogged(qs.shards.ByQueue(name), func(s *store.Shard, _ int64, _ *store.Effects) { s.KeepValid(jobs) }) // the plan may have locked it
+	return deleted, qs.removeAll(name, jobs)
+}
+
+// DeleteLists deletes all queued jobs of some lists, and returns how many of the lists had any.
+func (qs *Queues) DeleteLists(names [][]byte) (deleted int, err error) {
+	lengths, jobs, bytes := make(map[string]int, len(names)), 0, 0
+	for _, name := range names {
+		if length := qs.shards.QueueLen(name); length > 0 && lengths[string(name)] == 0 {
+			lengths[string(name)] = length
+			jobs, bytes = jobs+length, bytes+length*qs.removalSize(name)
+		}
+	}
+	if err := qs.plan(jobs, bytes, aof.Urgent); err != nil {
+		return 0, err
+	}
+	if qs.shards.IsLong() { // after a flush, a short list need not wait for the long ones
+		names = slices.Clone(names)
+		slices.SortStableFunc(names, func(a, b []byte) int { return cmp.Compare(lengths[string(a)], lengths[string(b)]) })
+		qs.shards.LockFurther(names)
+	}
+	for i := 0; i < len(names) && err == nil; i++ {
+		err = qs.deleteList(names[i])
+		qs.shards.UnlockFurther(names[i])
+	}
+	return len(lengths), err
+}
+
+func (qs *Queues) deleteList(name []byte) error {
+	if qs.shards.ExpiresAt(name) != 0 { // jobs that return to the list must not inherit the time
+		if err := qs.SetExpiry(name, 0); err != nil {
+			return err
+		}
+	}
+	return qs.empty(name)
+}
+
+// plan announces changes to the TxLock. It reserves their space in the AOF, up to AtomicAOFBytes, so that a command is refused before
+// it has changed anything.
+func (qs *Queues) plan(jobs, bytes int, class aof.Class) error {
+	err := qs.shards.Reserve(shards.Reservation{Bytes: min(bytes, shards.AtomicAOFBytes), Class: class})
+	if err == nil {
+		qs.shards.Plan(jobs, bytes)
+	}
+	return err
+}
+
+func (qs *Queues) planRemoval(name []byte, jobs int) error {
+	return qs.plan(jobs, jobs*qs.removalSize(name), aof.Urgent)
+}
+
+// removeRuns deletes two runs, which may be empty. The first must not lie between the second and its end of the list.
+func (qs *Queues) removeRuns(name []byte, first, second store.Run) error {
+	count := first.Count + second.Count
+	if count > 0 && qs.shards.IsLong() {
+		return qs.removeAll(name, qs.snapshot(name, first, second))
+	}
+	return qs.removeAt(name, count, func(i int) (store.Side, int) {
+		if i < first.Count {
+			return first.Side, first.From
+		}
+		return second.Side, second.From
+	})
+}
+
+// removeAt deletes count jobs without a pause. position says where the i-th one is when those before it are gone.
+func (qs *Queues) removeAt(name []byte, count int, position func(i int) (store.Side, int)) (err error) {
+	sh, size := qs.shards.ByQueue(name), qs.removalSize(name)
+	for from := 0; from < count && err == nil; from += listBatch {
+		end := min(count, from+listBatch)
+		err = qs.shards.Apply(sh, shards.Reservation{Bytes: (end - from) * size, Class: aof.Urgent}, nil, func(s *store.Shard, now int64, fx *store.Effects) {
+			for i := from; i < end; i++ {
+				side, at := position(i)
+				s.Remove(now, name, side, at, count, fx)
+			}
+		})
+	}
+	return err
+}
+
+// removeAll deletes the jobs of a snapshot.
+func (qs *Queues) removeAll(name []byte, jobs *store.Snapshot) (err error) {
+	sh := qs.shards.ByQueue(name)
+	for jobs.Len() > 0 && err == nil {
+		n := min(jobs.Len(), qs.shards.StepJobs())
+		err = qs.shards.Step(sh, sh, n, shards.Reservation{Bytes: n * qs.removalSize(name), Class: aof.Urgent},
+			func(s, _ *store.Shard, now int64, fx *store.Effects) { s.RemoveNext(now, jobs, n, fx) })
+	}
+	return err
+}
+
+// snapshot returns the jobs of some runs. It stays valid during the pauses of the TxLock.
+func (qs *Queues) snapshot(name []byte, runs ...store.Run) (jobs *store.Snapshot) {
+	qs.shards.ApplyUnlogged(qs.shards.ByQueue(name), func(s *store.Shard, _ int64, _ *store.Effects) { jobs = s.Snapshot(name, runs...) })
+	return jobs
+}
+
+// empty deletes all queued jobs of a list. The removal must be planned.
+func (qs *Queues) empty(name []byte) error {
+	all := store.Run{Count: qs.shards.QueueLen(name)} // the order of delivery is the fastest
+	return qs.removeRuns(name, all, store.Run{})
+}
+
+// removalSize returns what the removal of an element usually writes to the AOF, in bytes.
+func (qs *Queues) removalSize(name []byte) int {
+	return store.RemovalSize(name, qs.DefaultCopies()) + aof.RecordOverhead
+}

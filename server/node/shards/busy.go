@@ -1,0 +1,71 @@
+package shards
+
+import (
+	"slices"
+	"time"
+
+	"github.com/disqo/disqo/store"
+)
+
+// A queue is busy while a long TxLock has it (steps.go), or while it expires in steps. A client's command waits for that, without
+// a lock. Each step has a deadline, so the wait ends. Timers and the messages of peers never wait, and must not use these methods.
+
+// busyPollMax is the longest time between two looks at a busy queue.
+const busyPollMax = 16 * time.Millisecond
+
+// ApplyTo is Apply for a client's command on a queue of the shard. It waits while the queue is busy.
+func (ss *Shards) ApplyTo(queue []byte, sh *Shard, need Reservation, logged *AOFPos, do Change) error {
+	return ss.applyToTwo(sh, nil, need, logged, do, queue)
+}
+
+// ChangeQueues is ChangeTwo for a client's command on two queues. It waits while one of them is busy.
+func (ss *Shards) ChangeQueues(from, to []byte, need Reservation, logged *AOFPos, do func(from, to *store.Shard, now int64, fx *store.Effects)) error {
+	first, target := ss.ByQueue(from), ss.ByQueue(to)
+	second := target
+	if second == first {
+		second = nil
+	}
+	return ss.applyToTwo(first, second, need, logged, func(s *store.Shard, now int64, fx *store.Effects) { do(s, target.store, now, fx) }, from, to)
+}
+
+// ReadQueue is ReadSettled for a client's command on a queue. It waits while the queue is busy.
+func (ss *Shards) ReadQueue(name []byte, look func(s *store.Shard)) {
+	ss.retryWhile(func() (busy bool) {
+		ss.ReadSettled(ss.ByQueue(name), func(s *store.Shard) {
+			busy = ss.txLock == nil && s.MayBeBusy() && s.IsBusy(ss.clock.Now(), name)
+			if !busy {
+				look(s)
+			}
+		})
+		return busy
+	})
+}
+
+// AwaitQueue waits while a queue is busy.
+func (ss *Shards) AwaitQueue(name []byte) { ss.ReadQueue(name, func(*store.Shard) {}) }
+
+// retryWhile calls try until it reports that no queue was busy.
+func (ss *Shards) retryWhile(try func() (busy bool)) {
+	for pause := time.Millisecond; try(); pause = min(2*pause, busyPollMax) {
+		ss.sleep(pause)
+	}
+}
+
+// anyBusy reports whether one of some queues is busy. If the caller has their gates, none becomes busy afterwards.
+func (ss *Shards) anyBusy(queues [][]byte) bool {
+	return slices.ContainsFunc(queues, func(name []byte) (busy bool) {
+		ss.ByQueue(name).Read(func(s *store.Shard) { busy = s.IsBusy(ss.clock.Now(), name) })
+		return busy
+	})
+}
+
+// mustWait reports whether a queue is busy that the owner of a TxLock may use.
+func (h *TxLock) mustWait() bool {
+	if h.scope < AllListsFirst {
+		return h.outer.anyBusy(h.queues)
+	}
+	return slices.ContainsFunc(h.shards, func(sh *Shard) (busy bool) {
+		sh.Read(func(s *store.Shard) { busy = s.HasBusy(h.outer.clock.Now()) })
+		return busy
+	})
+}

@@ -1,0 +1,201 @@
+package shards
+
+import (
+	"cmp"
+	"slices"
+	"sync/atomic"
+	"time"
+
+	"github.com/disqo/disqo/server/node/clock"
+	"github.com/disqo/disqo/store"
+)
+
+// A TxLock that is too long to be one batch in the AOF does not keep its shards. It locks its queues in the store, and pauses after each
+// step: it appends its records, opens the gates, and waits for the disk and for the other holders. So only commands for those queues
+// wait for it (busy.go), and they never see half of its work.
+
+// longWork is what the TxLocks of a node share.
+type longWork struct {
+	running atomic.Int32 // TxLocks that have locked their queues, and calls of FinishReplacement
+	step    atomic.Int64 // see SetStep
+}
+
+// stepping is the state of a TxLock that may pause.
+type stepping struct {
+	jobs, bytes int      // that it has planned to change, and to write to the AOF
+	long        bool     // its changes are steps
+	locked      bool     // it has locked its queues
+	extra       [][]byte // further queues that it has locked; see LockFurther
+	shards      []*Shard // in which it has taken steps
+	unpaused    int      // jobs that it has changed since its last pause
+}
+
+// longSteps is how many steps' worth of jobs make work long, if the AOF does not need it to be one batch.
+const longSteps = 16
+
+// SetStep lets each TxLock for more than so many jobs go in steps of that size; 0 restores the default. It is for simulators and tests.
+func (ss *Shards) SetStep(jobs int) { ss.long.step.Store(int64(jobs)) }
+
+// StepJobs returns how many jobs a step changes.
+func (ss *Shards) StepJobs() int { return cmp.Or(int(ss.long.step.Load()), store.StepJobs) }
+
+// HasLongWork reports whether a command is between its first and its last step.
+func (ss *Shards) HasLongWork() bool { return ss.long.running.Load() != 0 }
+
+// Plan is called before the owner of a TxLock changes some jobs, which takes so many bytes in the AOF. If IsLong is true afterwards,
+// the owner must use a store.Snapshot and Step.
+func (ss *Shards) Plan(jobs, bytes int) {
+	h, step := ss.txLock, int(ss.long.step.Load())
+	p := &h.steps
+	p.jobs, p.bytes = p.jobs+jobs, p.bytes+bytes
+	switch {
+	case p.long:
+	case step != 0:
+		p.long = p.jobs > step
+	case h.journal == nil && p.jobs > longSteps*store.StepJobs:
+		p.long = true
+	default:
+		p.long = p.bytes > AtomicAOFBytes
+	}
+	if p.long {
+		h.lockQueues()
+	}
+}
+
+// IsLong reports whether the TxLock goes in steps.
+func (ss *Shards) IsLong() bool { return ss.txLock.steps.long }
+
+// Step applies a change of so many jobs of the shard from. to may be the same shard. A long TxLock may pause before it.
+func (ss *Shards) Step(from, to *Shard, jobs int, need Reservation, do func(from, to *store.Shard, now int64, fx *store.Effects)) error {
+	h := ss.txLock
+	if !h.steps.long {
+		return ss.ChangeTwo(from, to, need, nil, do)
+	}
+	if h.steps.unpaused >= ss.StepJobs() || h.unlogged() >= StepBytes {
+		if err := h.pause(need, from, (*store.Shard).MayStep); err != nil {
+			return err
+		}
+	}
+	h.steps.unpaused += jobs
+	if !slices.Contains(h.steps.shards, from) {
+		h.steps.shards = append(h.steps.shards, from)
+	}
+	return ss.ChangeTwo(from, to, need, nil, func(from, to *store.Shard, now int64, fx *store.Effects) {
+		from.BeginStep()
+		defer from.EndStep(now)
+		do(from, to, now, fx)
+	})
+}
+
+// StepBytes is the size of the bodies at which a step ends.
+const StepBytes = 1 << 20
+
+// BeginLongRead reports whether the owner of a TxLock may call Pause until its next change, and locks its queues if so. It may not if
+// that would split a batch of the AOF, or if it does not know its queues yet.
+func (ss *Shards) BeginLongRead() bool {
+	h := ss.txLock
+	splits := !h.steps.long && h.unlogged()+len(h.fx.Outbox.Mail) > 0
+	if splits || h.scope == AllListsFirst {
+		return false
+	}
+	h.lockQueues()
+	return true
+}
+
+// Pause lets others use the shards for a moment; see BeginLongRead.
+func (ss *Shards) Pause() {
+	h := ss.txLock
+	_ = h.pause(Reservation{}, h.shards[0], func(*store.Shard, int64) bool { return true }) // only a reservation can fail
+}
+
+// pause opens the gates until a shard is ready, and the AOF has the records so far and space for need.
+func (h *TxLock) pause(need Reservation, sh *Shard, ready func(s *store.Shard, now int64) bool) error {
+	h.openGates()
+	defer h.closeGates()
+	h.carryOut()
+	h.steps.unpaused = 0
+	written := h.logged
+	_ = written.Wait() // End passes the position on, and with it the error
+	h.outer.sleep(time.Millisecond)
+	h.outer.awaitPeers(sh, ready)
+	return h.awaitSpace(need)
+}
+
+// peersWait bounds the wait of a step for other nodes. The store gives up earlier, unless other long work goes on in the shard.
+const peersWait = 5 * time.Second
+
+func (ss *Shards) awaitPeers(sh *Shard, ready func(s *store.Shard, now int64) bool) {
+	ss.waits.DeadlineIn(peersWait).Poll(func() (is bool) {
+		ss.ApplyUnlogged(sh, func(s *store.Shard, now int64, _ *store.Effects) { is = ready(s, now) })
+		return is
+	})
+}
+
+func (ss *Shards) sleep(d time.Duration) { clock.ReceiveBy[struct{}](ss.waits.DeadlineIn(d), nil) }
+
+// lockQueues locks the queues that the owner has named, unless it has done so.
+func (h *TxLock) lockQueues() {
+	if h.steps.locked {
+		return
+	}
+	h.steps.locked = true
+	h.outer.long.running.Add(1)
+	for _, name := range h.queues {
+		h.lockQueue(name)
+	}
+	h.setAllBusy(true)
+}
+
+// LockFurther locks those of some queues that the owner of a long TxLock has not named to Include. If there are any, its Scope
+// must cover all lists. The owner passes each name to UnlockFurther in this order, as soon as it has finished with it.
+func (ss *Shards) LockFurther(names [][]byte) {
+	h := ss.txLock
+	named := make(map[string]bool, len(h.queues))
+	for _, name := range h.queues {
+		named[string(name)] = true
+	}
+	for _, name := range names {
+		if !named[string(name)] {
+			h.steps.extra = append(h.steps.extra, name)
+			h.lockQueue(name)
+		}
+	}
+}
+
+// UnlockFurther unlocks a queue if it is the next one that LockFurther has locked.
+func (ss *Shards) UnlockFurther(name []byte) {
+	if p := &ss.txLock.steps; len(p.extra) > 0 && string(p.extra[0]) == string(name) {
+		p.extra = p.extra[1:]
+		ss.txLock.unlockQueue(name)
+	}
+}
+
+// unlockQueues unlocks all queues, and serves their waiting consumers.
+func (h *TxLock) unlockQueues() {
+	defer h.outer.long.running.Add(-1)
+	h.setAllBusy(false)
+	for _, name := range append(h.steps.extra, h.queues...) {
+		h.unlockQueue(name)
+	}
+}
+
+func (h *TxLock) lockQueue(name []byte) {
+	h.run(&h.outer, h.outer.ByQueue(name), nil, func(s *store.Shard, _ int64, _ *store.Effects) { s.LockQueue(name) })
+}
+
+func (h *TxLock) unlockQueue(name []byte) {
+	h.run(&h.outer, h.outer.ByQueue(name), nil, func(s *store.Shard, now int64, fx *store.Effects) {
+		s.UnlockQueue(name, fx)
+		fx.Postpone = false
+		s.Serve(now, name, fx)
+	})
+}
+
+func (h *TxLock) setAllBusy(busy bool) {
+	if h.scope != AllListsThroughout {
+		return
+	}
+	for _, sh := range h.shards {
+		h.run(&h.outer, sh, nil, func(s *store.Shard, _ int64, _ *store.Effects) { s.SetAllBusy(busy) })
+	}
+}

@@ -1,0 +1,207 @@
+package queues
+
+import (
+	"bytes"
+	"slices"
+
+	"github.com/disqo/disqo/store/internal/table"
+	"github.com/disqo/disqo/store/model"
+)
+
+// A command for very many elements runs in steps, and other changes of the shard come in between. It locks its queues, so that
+// nobody sees half of its work: they deliver nothing and do not expire, and the server lets commands for them wait.
+//
+// Timers and messages cannot wait, so jobs may still enter and leave a locked queue. Therefore the command does not go by
+// positions. It takes a Snapshot of the jobs that it is about.
+
+// queueLocks has the locks of a shard. A name may be locked although there is no such queue.
+type queueLocks struct {
+	byName  map[string]*Snapshot // with the queue's latest Snapshot, or nil; the map is nil if nothing is locked
+	all     bool                 // commands for the other queues wait, too
+	byOwner bool                 // the current change belongs to a command that has locks
+	movers  []model.Mover        // waiters whose turn has come to move a job to a locked queue
+}
+
+// LockQueue locks a queue.
+func (s *Registry) LockQueue(name []byte) {
+	if s.locks.byName == nil {
+		s.locks.byName = map[string]*Snapshot{}
+	}
+	s.locks.byName[string(name)] = nil
+	if q := s.Lookup(name); q != nil {
+		q.locked = true
+	}
+}
+
+// UnlockQueue undoes LockQueue. The caller must serve the queue's waiting consumers.
+func (s *Registry) UnlockQueue(name []byte, fx *model.Effects) {
+	fx.Movers, s.locks.movers = append(fx.Movers, s.locks.movers...), nil
+	delete(s.locks.byName, string(name))
+	if len(s.locks.byName) == 0 {
+		s.locks.byName = nil
+	}
+	if q := s.Lookup(name); q != nil {
+		q.locked, q.unserved = false, q.live
+	}
+}
+
+// DeferMover reports whether the target of a move is locked. Then the waiter gets its turn again after the next UnlockQueue.
+func (s *Registry) DeferMover(target []byte, mover model.Mover) bool {
+	_, locked := s.locks.byName[string(target)]
+	if locked && !slices.Contains(s.locks.movers, mover) {
+		s.locks.movers = append(s.locks.movers, mover)
+	}
+	return locked
+}
+
+// SetOwnerRuns says whether the changes from now on belong to a command that has locks, and may therefore pop from locked queues.
+func (s *Registry) SetOwnerRuns(runs bool) { s.locks.byOwner = runs }
+
+func (s *Registry) isLockedOut(q *Queue) bool { return q.locked && !s.locks.byOwner }
+
+// SetAllBusy says whether IsBusy is true for every name.
+func (s *Registry) SetAllBusy(all bool) { s.locks.all = all }
+
+// MayBeBusy is a quick test: if it is false, so is IsBusy.
+func (s *Registry) MayBeBusy() bool {
+	return s.locks.byName != nil || s.locks.all || s.expiries.long != nil
+}
+
+// IsBusy reports whether a command for a queue must wait, because the queue is locked or has expired in part.
+func (s *Registry) IsBusy(now int64, name []byte) bool {
+	_, locked := s.locks.byName[string(name)]
+	expiring := s.expiresInSteps(now) && slices.Contains(s.expiries.long, s.Lookup(name))
+	return locked || s.locks.all || expiring
+}
+
+// HasBusy reports whether IsBusy is true for any name.
+func (s *Registry) HasBusy(now int64) bool {
+	return s.locks.byName != nil || s.locks.all || s.expiresInSteps(now)
+}
+
+// Snapshot has some jobs that were queued at one moment, in four bytes each. If their queue is locked, it stays valid until the
+// next Snapshot of that queue. Otherwise only its user may change the shard meanwhile.
+type Snapshot struct {
+	queue string
+	jobs  []uint32
+	later map[uint32]bool // the queue has got these jobs since, perhaps with the handle of one that has ended
+
+	compared, matches int // see Narrow
+}
+
+// Run is a part of a list or a sorted set: Count jobs from a position on, which counts from Side. Without a
+// Side, it counts in the order of delivery.
+type Run struct {
+	Side        model.Side
+	From, Count int
+}
+
+// Snapshot returns the jobs of some runs, in their order. They must exist.
+func (s *Registry) Snapshot(name []byte, runs ...Run) *Snapshot {
+	q := s.Lookup(name)
+	p := &Snapshot{queue: q.name}
+	for _, r := range runs {
+		first, skip := len(p.jobs), r.From
+		backwards := r.Side != 0 && q.last(r.Side)
+		if backwards {
+			skip = q.Len() - r.From - r.Count
+		}
+		p.jobs = slices.Grow(p.jobs, r.Count)
+		for h := range q.jobs.Scan {
+			if len(p.jobs) == first+r.Count {
+				break
+			}
+			skip--
+			if skip < 0 {
+				p.jobs = append(p.jobs, h)
+			}
+		}
+		if backwards {
+			slices.Reverse(p.jobs[first:])
+		}
+	}
+	s.KeepValid(p)
+	return p
+}
+
+// KeepValid must be called for a Snapshot if its queue was locked only afterwards.
+func (s *Registry) KeepValid(p *Snapshot) {
+	if _, locked := s.locks.byName[p.queue]; locked {
+		s.locks.byName[p.queue] = p
+	}
+}
+
+// Len returns how many jobs are left, including those that have left their queue.
+func (p *Snapshot) Len() int { return len(p.jobs) }
+
+// noteLater is called when a locked queue gets a job.
+func (s *Registry) noteLater(q *Queue, h uint32) {
+	p := s.locks.byName[q.name]
+	if p == nil || p.Len() == 0 {
+		return
+	}
+	if p.later == nil {
+		p.later = map[uint32]bool{}
+	}
+	p.later[h] = true
+}
+
+// isStillQueued reports whether a handle of a Snapshot stands for the same job, and that is in its queue.
+func (s *Registry) isStillQueued(p *Snapshot, h uint32) bool {
+	if h >= s.HandleLimit() || !s.InUse(h) || p.later[h] {
+		return false
+	}
+	j := s.Slot(h)
+	return j.State() == table.StateQueued && s.JobQueue(j).name == p.queue
+}
+
+// TakeFirst removes the first job from a Snapshot, and returns it; 0 if it has left its queue.
+func (s *Registry) TakeFirst(p *Snapshot) uint32 {
+	h := p.jobs[0]
+	p.jobs = p.jobs[1:]
+	if !s.isStillQueued(p, h) {
+		return 0
+	}
+	return h
+}
+
+// Measure returns how many of the first n jobs of a Snapshot make up a step, and the size of their bodies. The step ends with
+// the job that exceeds maxBytes.
+func (s *Registry) Measure(p *Snapshot, n, maxBytes int) (jobs, bytes int) {
+	for ; jobs < min(n, p.Len()) && bytes <= maxBytes; jobs++ {
+		if h := p.jobs[jobs]; s.isStillQueued(p, h) {
+			bytes += int(s.Slot(h).BodyLen())
+		}
+	}
+	return jobs, bytes
+}
+
+// Narrow goes on with reducing a Snapshot to its first most jobs with a body. It compares up to n jobs, and reports whether it is done.
+func (s *Registry) Narrow(p *Snapshot, body []byte, most, n int) (done bool) {
+	for end := min(p.Len(), p.compared+n); p.compared < end && p.matches < most; p.compared++ {
+		if h := p.jobs[p.compared]; s.isStillQueued(p, h) && bytes.Equal(s.BodyOf(s.Slot(h)), body) {
+			p.jobs[p.matches] = h
+			p.matches++
+		}
+	}
+	done = p.compared == p.Len() || p.matches == most
+	if done {
+		p.jobs = p.jobs[:p.matches]
+	}
+	return done
+}
+
+// QueuedLoad returns the number of queued jobs, and the size of their bodies.
+func (s *Registry) QueuedLoad(name []byte) model.Load {
+	q, load := s.Lookup(name), model.Load{Jobs: int64(s.Len(name))}
+	switch {
+	case load.Jobs == 0:
+	case q.Total() == q.Len():
+		load.Bytes = q.bytes
+	default:
+		for h := range q.jobs.Scan {
+			load.Bytes += int64(s.Slot(h).BodyLen())
+		}
+	}
+	return load
+}

@@ -1,0 +1,95 @@
+package queues
+
+import (
+	"github.com/disqo/disqo/store/internal/table"
+	"github.com/disqo/disqo/store/jobid"
+	"github.com/disqo/disqo/store/nodeset"
+)
+
+// Each step of long work sends a message for each of its jobs, and those of other queues wait behind them. A link's window alone
+// would let that take most of a second. So only a few steps may be unconfirmed. A link keeps the order of messages, so the last job
+// of a step stands for all.
+
+// StepJobs is how many jobs a step changes. That takes about a millisecond.
+const StepJobs = 1024
+
+const (
+	openStepsMax = 4
+
+	// A holder that delays a step for stepWait is not waited for during the next laggardTime. Both are in milliseconds.
+	stepWait    = 2000
+	laggardTime = 30_000
+)
+
+// steps paces all long work of a shard.
+type steps struct {
+	running bool
+	last    [openStepsMax]jobid.ID // the last job of each recent step; zeros if no other node holds any of its jobs
+	oldest  int                    // the index in last that the next step overwrites
+	endedAt int64
+
+	laggards      nodeset.Set
+	laggardsUntil int64
+}
+
+// BeginStep is called before the changes of a step.
+func (s *Registry) BeginStep() { s.steps.running, s.steps.last[s.steps.oldest] = true, jobid.ID{} }
+
+// EndStep is called after them.
+func (s *Registry) EndStep(now int64) {
+	s.steps.running, s.steps.oldest, s.steps.endedAt = false, (s.steps.oldest+1)%openStepsMax, now
+}
+
+// AddToStep notes that the holders of a job are told of its end. It reports false if no step is running.
+func (s *Registry) AddToStep(h uint32) bool {
+	if s.steps.running {
+		s.steps.last[s.steps.oldest] = *s.Slot(h).ID()
+	}
+	return s.steps.running
+}
+
+// MayStep reports whether the other nodes are ready for the next step. That is so at the latest stepWait after the previous one.
+func (s *Registry) MayStep(now int64) bool {
+	p := &s.steps
+	if now >= p.laggardsUntil {
+		p.laggards = nodeset.Set{}
+	}
+	behind := s.unconfirmedBy(&p.last[p.oldest]).Minus(p.laggards)
+	if now < p.endedAt+stepWait {
+		return behind.Empty() && s.linksHaveRoom()
+	}
+	if !behind.Empty() {
+		p.laggards, p.laggardsUntil = p.laggards.Or(behind), now+laggardTime
+	}
+	return true
+}
+
+// StepsConfirmed reports whether the holders that keep up have confirmed all steps, or have had stepWait to do so.
+func (s *Registry) StepsConfirmed(now int64) bool {
+	var behind nodeset.Set
+	for i := range s.steps.last {
+		behind = behind.Or(s.unconfirmedBy(&s.steps.last[i]))
+	}
+	return behind.In(s.steps.laggards) || now >= s.steps.endedAt+stepWait
+}
+
+// unconfirmedBy returns the connected holders that were told of the end of a job, and have not answered.
+func (s *Registry) unconfirmedBy(id *jobid.ID) nodeset.Set {
+	if id.IsZero() || !s.Is(id, table.StateAcked) {
+		return nodeset.Set{}
+	}
+	if _, moved := s.Successor(id); !moved && s.IsWithheld(id) {
+		return nodeset.Set{}
+	}
+	return s.Pending(s.Handle(id)).And(s.View().Connected)
+}
+
+func (s *Registry) linksHaveRoom() bool {
+	links := s.Limits().Links
+	for node := range s.View().Available().Or(s.View().Congested).Each {
+		if links != nil && links.Room(node) <= 0 {
+			return false
+		}
+	}
+	return true
+}
