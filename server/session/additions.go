@@ -48,9 +48,14 @@ func (a *additions) note(cmd *Command) {
 	a.seenOpaque = a.seenOpaque || cmd.Forecast.Opaque
 }
 
-// admitToQueue refuses a push or ZADD in MULTI while the node is above maxmemory, as Redis does. After a removal, EXEC decides.
+// takesJobs reports whether a command removes jobs from a queue, rather than the whole key.
+func takesJobs(cmd *Command) bool {
+	return cmd.Forecast.Removes && cmd.Name != "del" && cmd.Name != "unlink"
+}
+
+// admitToQueue refuses a push or ZADD in MULTI while the node is above maxmemory, as Redis does. If the push may pass on a job, EXEC decides.
 func (s *Session) admitToQueue(cmd *Command) error {
-	if !cmd.Lists.Adds() || s.tx.removes || s.Node.Shards.StaysAmple(0) {
+	if !cmd.Lists.Adds() || s.tx.takes || s.Node.Shards.StaysAmple(0) {
 		return nil
 	}
 	servesLists := s.Node.Peers.Standalone() || s.Node.Leader.Leads()

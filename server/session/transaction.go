@@ -17,7 +17,7 @@ type transaction struct {
 	n       int    // number of commands
 	aborted bool   // a command was refused, so EXEC executes nothing
 	audited bool   // a command may need a line in the audit log
-	removes bool   // a command may end jobs
+	takes   bool   // a command takes jobs out of a queue, and a later push may pass them on
 
 	watched []watch // from EXEC on
 
@@ -87,7 +87,7 @@ func (s *Session) queue(cmd *Command, args [][]byte) {
 	}
 	t.n++
 	t.audited = t.audited || cmd.audit != nil
-	t.removes = t.removes || cmd.Forecast.Removes
+	t.takes = t.takes || takesJobs(cmd)
 	t.buf = redcon.AppendArray(t.buf, len(args))
 	for _, a := range args {
 		t.buf = redcon.AppendBulk(t.buf, a)

@@ -70,8 +70,8 @@ func drawWorkloads(r *rand.Rand) []workload {
 		{add: pushTask, style: workStyle{name: "pop", work: pop(drawFrom(r, []string{"RPOP $queue", "BRPOP $queue 1"}))}},
 		{add: pushTask, style: workStyle{name: "LMOVE and LREM", work: moveAndRemove}},
 		{add: zaddTask, style: workStyle{name: "pop", work: pop(drawFrom(r, []string{"ZPOPMIN $queue", "BZPOPMIN $queue 1"}))}},
-		{add: zaddTask, style: workStyle{name: "ZREM with LPUSH", work: pop("BRPOP $queue-due 1"), helper: poll(r, "LPUSH $queue-due $body")}},
-		{add: zaddTask, style: workStyle{name: "ZREM with ADDJOB", work: takeJob("$queue-due", ackJob), helper: poll(r, "ADDJOB $queue-due $body 0")}},
+		{add: zaddTask, style: polling(r, "LPUSH", "$queue-due $body", pop("BRPOP $queue-due 1"))},
+		{add: zaddTask, style: polling(r, "ADDJOB", "$queue-due $body 0", takeJob("$queue-due", ackJob))},
 		{add: putTask, style: drawFrom(r, []workStyle{
 			{name: "touch", work: reserve("touch $id", "release $id 1 0")},
 			{name: "release", work: reserve("release $id 1 1")},
@@ -263,10 +263,15 @@ func moveAndRemove(c *fullClient) {
 	c.take(func() { c.do(c.finish, "LREM $queue-working 1 $body") }, "BLMOVE $queue $queue-working RIGHT LEFT 1")
 }
 
-// poll moves due tasks out of a sorted set. It does not repeat a refused transaction, so it loses the task if that removes it.
-func poll(r *rand.Rand, add string) program {
-	const remove = "ZREM $queue $body"
+// polling is the style of a delay queue. Above maxmemory, Redis and Disqo refuse a push that comes before the removal.
+func polling(r *rand.Rand, command, args string, work program) workStyle {
+	add, remove := command+" "+args, "ZREM $queue $body"
 	transaction := drawFrom(r, [][]string{{"MULTI", remove, add, "EXEC"}, {"MULTI", add, remove, "EXEC"}})
+	return workStyle{name: "ZREM with " + command, work: work, helper: poll(transaction), grows: command == "LPUSH" && transaction[1] == add}
+}
+
+// poll moves due tasks out of a sorted set. It does not repeat a refused transaction, so it loses the task if that removes it.
+func poll(transaction []string) program {
 	return func(c *fullClient) {
 		goOn := func(reply string) {
 			if isRefusal(reply) {
