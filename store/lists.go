@@ -97,8 +97,8 @@ func (s *Shard) RemoveMembers(now int64, name []byte, members [][]byte, fx *Effe
 // Spread returns the shifts that make space in a gap. See [queues.Registry.Spread].
 func (s *Shard) Spread(name []byte, g Gap) []Shift { return s.layers.Spread(name, g) }
 
-// NextExpiry returns when the next list begins to expire, in milliseconds; 0 if none does.
-func (s *Shard) NextExpiry() int64 { return s.layers.NextNewExpiry() }
+// NextExpiry returns from when on a command must call ExpireShortLists first, in milliseconds; 0: never.
+func (s *Shard) NextExpiry() int64 { return s.layers.NextUnseenExpiry() }
 
 // ExpiresAt returns when a list expires, in milliseconds; 0 if it does not, or has no queued job.
 func (s *Shard) ExpiresAt(name []byte) int64 { return s.layers.ExpiresAt(name) }

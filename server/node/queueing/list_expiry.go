@@ -13,17 +13,15 @@ func (qs *Queues) SetExpiry(name []byte, at int64) error {
 }
 
 // ExpireLists deletes the lists whose time has come. The timers do that too, but a command must not see one a moment later.
-// A long list only becomes busy, and is left to the timers. It must not be called in a TxLock.
+// What exceeds one batch only becomes busy, and is left to the timers. It must not be called in a TxLock.
 func (qs *Queues) ExpireLists() {
 	if !qs.shards.HasExpiringLists() {
 		return
 	}
 	now := qs.clock.Now()
 	for _, sh := range qs.shards.All() {
-		at := sh.NextExpiry()
-		for more := at != 0 && at <= now; more; {
-			more = false // also if the AOF has no space
-			_ = qs.shards.Apply(sh, shards.ForJobs(listBatch), &shards.AOFPos{}, func(s *store.Shard, now int64, fx *store.Effects) { more = s.ExpireShortLists(now, listBatch, fx) })
+		if at := sh.NextExpiry(); at != 0 && at <= now {
+			_ = qs.shards.Apply(sh, shards.ForJobs(listBatch), &shards.AOFPos{}, func(s *store.Shard, now int64, fx *store.Effects) { s.ExpireShortLists(now, listBatch, fx) })
 		}
 	}
 }

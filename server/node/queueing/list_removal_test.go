@@ -247,6 +247,26 @@ func TestLongListExpiresInSteps(t *testing.T) {
 	})
 }
 
+// A command deletes only a batch of the lists that expire together. It waits for the timers if its own list is among the others.
+func TestManyListsExpireAtOnce(t *testing.T) {
+	t.Parallel()
+	c, leader, _ := nodetest.WaitingCluster(t)
+	names, at := numbers(0, 12), c.Now+5000
+	for _, name := range names {
+		list := []byte(name)
+		mustPush(t, leader.Node, list, numbers(0, 60)...)
+		require.NoError(t, atomically(leader.Node, func(qs *queueing.Queues) error { return qs.SetExpiry(list, at) }, list))
+	}
+	c.Run(5 * time.Second) // the timers have not run at that time yet
+	leader.Queues.ExpireLists()
+	mustPush(t, leader.Node, short, "a")
+	require.Equal(t, at, c.Now)
+	for _, name := range names {
+		require.Empty(t, nodetest.Fetch(t, leader.Node, 1, name))
+	}
+	require.Greater(t, c.Now, at)
+}
+
 // The time of the replaced list may pass during a RENAME. It does not apply to the new elements.
 func TestExpiryDuringRename(t *testing.T) {
 	t.Parallel()

@@ -132,6 +132,7 @@ func (s *Shard) ExpireLists(now int64, n int, fx *model.Effects) (more bool) {
 func (s *Shard) ExpireShortLists(now int64, n int, fx *model.Effects) (more bool) {
 	for ; s.NextNewExpiry() != 0 && s.NextNewExpiry() <= now && s.View().Role.Decides(); n-- {
 		if n <= 0 {
+			s.NoteExpiryBehind(now)
 			return true
 		}
 		if q := s.FirstExpired(now); q != nil {

@@ -38,6 +38,8 @@ type expiries struct {
 	stepAt int64    // when the first one has its turn
 	due    int64    // the earlier one of next and stepAt
 
+	behindAt int64 // when a change has last left short lists whose time had come; 0: none of them is left
+
 	dropped int64 // the latest stamp that this node has forgotten, and others may still have
 }
 
@@ -74,6 +76,9 @@ func (x *expiries) findNext() {
 	x.next = 0
 	if first, ok := x.lists.Min(); ok {
 		x.next = first.list.expiry.at
+	}
+	if x.next == 0 || x.next > x.behindAt {
+		x.behindAt = 0
 	}
 	x.due = x.next
 	if x.long != nil {
@@ -152,9 +157,24 @@ func (s *Registry) IsExpiring(q *Queue) bool {
 	return long != nil && long[len(long)-1] == q
 }
 
-// expiresInSteps reports whether this node is working on the long lists whose time has come.
+// NoteExpiryBehind says that more short lists have expired than one change can delete. They are busy until they have had their turn.
+func (s *Registry) NoteExpiryBehind(now int64) { s.expiries.behindAt = now }
+
+// NextUnseenExpiry returns from when on a command could see a list whose time has come; 0: never.
+func (s *Registry) NextUnseenExpiry() int64 {
+	if s.expiries.behindAt != 0 {
+		return 0
+	}
+	return s.expiries.next
+}
+
+// isBehind reports whether lists are known to be left whose time has come.
+func (x *expiries) isBehind() bool { return x.long != nil || x.behindAt != 0 }
+
+// expiresInSteps reports whether this node is working on such lists.
 func (s *Registry) expiresInSteps(now int64) bool {
-	return s.expiries.long != nil && s.View().Role.Decides() && now < s.expiries.stepAt+expiryStall
+	x := &s.expiries
+	return x.isBehind() && s.View().Role.Decides() && now < max(x.stepAt, x.behindAt)+expiryStall
 }
 
 // ExpiresAt returns when a list expires, in milliseconds; 0 if it does not, or has no queued job.

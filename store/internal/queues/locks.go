@@ -64,13 +64,14 @@ func (s *Registry) SetAllBusy(all bool) { s.locks.all = all }
 
 // MayBeBusy is a quick test: if it is false, so is IsBusy.
 func (s *Registry) MayBeBusy() bool {
-	return s.locks.byName != nil || s.locks.all || s.expiries.long != nil
+	return s.locks.byName != nil || s.locks.all || s.expiries.isBehind()
 }
 
 // IsBusy reports whether a command for a queue must wait, because the queue is locked or has expired in part.
 func (s *Registry) IsBusy(now int64, name []byte) bool {
 	_, locked := s.locks.byName[string(name)]
-	expiring := s.expiresInSteps(now) && slices.Contains(s.expiries.long, s.Lookup(name))
+	expires := s.ExpiresAt(name)
+	expiring := expires != 0 && expires <= now && s.expiresInSteps(now)
 	return locked || s.locks.all || expiring
 }
 
