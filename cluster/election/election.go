@@ -44,6 +44,7 @@ type Facts struct {
 	Zone    string
 	Fitness wire.Fitness
 	Slow    bool
+	Busy    bool // it runs a long command
 
 	Peers        []Node // those that run and have sent their status
 	Members      int    // the number of all peers
@@ -162,6 +163,9 @@ func stays(a, b *Node) bool {
 
 // shouldResign reports whether this node is about to go, and a peer stays, or whether it is slow, and a peer is healthy.
 func (e *Election) shouldResign(f *Facts) bool {
+	if f.Busy && f.Fitness < wire.Ending { // its successor would serve no list until that command has ended
+		return false
+	}
 	return slices.ContainsFunc(f.Peers, func(p Node) bool {
 		if f.Fitness >= wire.Leaving {
 			return p.Status.Fitness < min(f.Fitness, wire.Ending)

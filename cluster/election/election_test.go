@@ -21,6 +21,7 @@ type group struct {
 
 type testNode struct {
 	*Election
+	busy       bool
 	zone       string
 	fitness    wire.Fitness
 	down, slow bool
@@ -42,7 +43,7 @@ func (g *group) run(ms int64) {
 	for end := g.now + ms; g.now < end; g.now += 10 {
 		facts := make([]Facts, len(g.nodes))
 		for i, n := range g.nodes {
-			facts[i] = Facts{Now: g.now, Timeout: timeout, ID: idOf(i), Zone: n.zone, Fitness: n.fitness, Slow: n.slow, Members: len(g.nodes) - 1}
+			facts[i] = Facts{Now: g.now, Timeout: timeout, ID: idOf(i), Zone: n.zone, Fitness: n.fitness, Slow: n.slow, Busy: n.busy, Members: len(g.nodes) - 1}
 			for k, p := range g.nodes {
 				if k != i && !p.down && !g.cut[[2]int{min(i, k), max(i, k)}] {
 					facts[i].Peers = append(facts[i].Peers, Node{ID: idOf(k), Number: uint16(k), Zone: p.zone, Status: p.Status(), ReachesAll: true})
@@ -192,6 +193,17 @@ func TestSlowLeaderResignsForAHealthyNode(t *testing.T) {
 	g.nodes[2].slow = true
 	g.run(100)
 	require.Equal(t, []int{2, 2, 2}, g.leaders())
+}
+
+func TestLeaderResignsAfterItsLongCommand(t *testing.T) {
+	t.Parallel()
+	g := newGroup(2)
+	g.nodes[0].slow, g.nodes[0].busy = true, true
+	g.run(100)
+	require.Equal(t, []int{0, 0}, g.leaders())
+	g.nodes[0].busy = false
+	g.run(100)
+	require.Equal(t, []int{1, 1}, g.leaders())
 }
 
 func TestOnlyFrequentStallsMakeANodeSlow(t *testing.T) {

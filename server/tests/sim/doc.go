@@ -73,6 +73,7 @@
 //	list_model.go the lists of one Redis
 //	list_probes.go   compares the replies of the cluster with it
 //	list_failover.go the same when nodes or the network fail
+//	list_steps.go    a command that goes in steps races with readers or a crash
 //	list_losses.go   an EXEC races with a crash, or an expiry time changes during a partition
 //	repair.go     the check that lost copies are replaced
 //	removed.go    lets a node return that was forgotten for good
