@@ -21,10 +21,6 @@ const (
 	// transitWait is how long a node that is asked for a queue waits for jobs in transit, in milliseconds. Their producers
 	// expect the leader to have the jobs when they get a reply.
 	transitWait = 250
-
-	// delayedPause is how long the answers pause for a delayed link, in milliseconds. Other bulk may cause the delay, and must not
-	// stop them.
-	delayedPause = 20
 )
 
 // answers has the work that the leader waits for.
@@ -103,7 +99,7 @@ func (l *Leader) mustWaitFor(leader uint16) bool {
 		hasBodies = hasBodies || sh.HasMisplaced()
 	}
 	lacksRoom := hasBodies && !l.peers.HaveRoom(nodeset.Of(leader))
-	delaysClients := l.Forwards() && l.clock.Now() < l.answers.workedAt+delayedPause && l.peers.Link(leader).Delayed
+	delaysClients := l.Forwards() && l.pausesForClients(nodeset.Of(leader), l.answers.workedAt)
 	return lacksRoom || delaysClients || l.peers.Backlogged(leader)
 }
 

@@ -18,3 +18,7 @@ func (l *Leader) EndRoundWithOneFollower() bool {
 }
 
 func (l *Leader) PassesGivenUp() int { return l.gather.givenUp }
+
+func (l *Leader) PausesForFollowers(lastStep int64) bool {
+	return l.pausesForClients(l.Followers(), lastStep)
+}

@@ -22,6 +22,8 @@ const (
 	gatherBatch = 256 // jobs that one change visits
 	workSteps   = 64  // steps of one call of Work
 	workPoll    = 2   // milliseconds until work goes on that had to wait
+
+	delayedPause = 20 // milliseconds between two steps that send over a delayed link
 )
 
 // gatherer is the leader's state. It is under Leader.mu.
@@ -48,12 +50,13 @@ type gatherer struct {
 
 // pass is one gathering. Only the goroutine of the timers changes it, apart from the fields under Leader.mu.
 type pass struct {
-	step  wire.Step // of the round; 0: the elements are being claimed
-	round *Round
-	tries int
-	rules uint64 // gatherer.rulesKnown when it began
-	shard int
-	pos   int64
+	step   wire.Step // of the round; 0: the elements are being claimed
+	round  *Round
+	tries  int
+	rules  uint64 // gatherer.rulesKnown when it began
+	shard  int
+	pos    int64
+	sentAt int64 // when claiming last sent messages, ms
 
 	stage   wire.Stage
 	later   []wire.Stage
@@ -197,6 +200,20 @@ func (l *Leader) Work() {
 		}
 	}
 	l.due.Store(1)
+}
+
+// pausesForClients reports whether the next step must wait, because its messages would delay commands and replies on the link to one of
+// some nodes. lastStep is in milliseconds. Other bulk may cause the delay, so gathering only slows down.
+func (l *Leader) pausesForClients(nodes nodeset.Set, lastStep int64) bool {
+	if l.clock.Now() >= lastStep+delayedPause {
+		return false
+	}
+	for node := range nodes.Each {
+		if !l.peers.HaveRoom(nodeset.Of(node)) || l.peers.Link(node).Delayed {
+			return true
+		}
+	}
+	return false
 }
 
 // gatherStep takes the next step of a pass, or begins one. It reports false if there is nothing to do now.
@@ -374,17 +391,24 @@ func (l *Leader) NoteFlush() {
 	l.gather.retryAt = l.clock.Now() + gatherRetry
 }
 
-// claimStep queues some elements, and ends the stage after the last. It reports false if the AOF has no space.
+// claimStep queues some elements, and ends the stage after the last. It reports false if it must wait for a link, or for space in the AOF.
 func (l *Leader) claimStep(ps *pass) bool {
 	if ps.shard == len(l.shards.All()) {
 		l.endStage(ps)
 		return true
+	}
+	if v := l.peers.View(); v.Role == store.Leader && l.pausesForClients(v.Responsive(), ps.sentAt) {
+		l.due.CompareAndSwap(clock.Never, l.clock.Now()+workPoll)
+		return false
 	}
 	return l.shards.Apply(l.shards.All()[ps.shard], shards.ForJobs(gatherBatch), &shards.AOFPos{}, func(s *store.Shard, now int64, fx *store.Effects) {
 		if ps.pos >= 0 {
 			ps.pos = s.Claim(now, ps.pos, gatherBatch, ps.stage, fx)
 		} else if !s.ServeLists(now, gatherBatch, fx) {
 			ps.shard, ps.pos = ps.shard+1, 0
+		}
+		if len(fx.Outbox.Mail) > 0 {
+			ps.sentAt = now
 		}
 	}) == nil
 }

@@ -175,3 +175,14 @@ func TestNoStagesWithAFollowerOfVersion04(t *testing.T) {
 	resign(old)
 	require.Equal(t, []int{333}, stagesAt(t, c.NextLeader(old), threeSizes))
 }
+
+func TestBusyLinkSlowsGatheringButDoesNotStopIt(t *testing.T) {
+	t.Parallel()
+	c, leader, followers := nodetest.ElectedCluster(t)
+	lastStep := c.Now
+	require.False(t, leader.Leader.PausesForFollowers(lastStep))
+	followers[1].Unread = 1 << 20
+	require.True(t, leader.Leader.PausesForFollowers(lastStep))
+	c.Run(50 * time.Millisecond)
+	require.False(t, leader.Leader.PausesForFollowers(lastStep))
+}
