@@ -173,6 +173,11 @@ func (c *importCall) addAsLeader(jobs []*importItem) {
 		postponeItems(jobs)
 		return
 	}
+	if slices.ContainsFunc(jobs, func(it *importItem) bool { return l.Deferred().Has(it.name) }) {
+		l.Leave()
+		postponeItems(jobs)
+		return
+	}
 	batch := c.startJobs(jobs)
 	l.Leave()
 	batch.finish()

@@ -149,7 +149,7 @@ func (l *Leader) taskStep(t *task, passes, sends bool) (done, worked bool) {
 		return !passes && l.passRest(), false
 	case step == wire.AskNames:
 		l.nameQueues(t)
-	case l.running.Load() > 0: // this node has just resigned
+	case l.running.Load() > 0, l.shards.HasLongWork(): // this node has just resigned or joined, and a command still runs
 		return false, false
 	case t.shard == 0 && t.pos == 0 && l.clock.Now() < t.askedAt+transitWait && l.shards.Withholds(): // the leader would queue those jobs again
 		return false, false

@@ -21,7 +21,7 @@
 //	QSET                 rules, limiter, rate, breaker, groups, ordered
 //	lists and sets       lists, gaps, list_expiry, list_versions, sorted_sets
 //	long work            locks, steps
-//	other nodes          holders, imports, consumption, marks, transit, replica_status
+//	other nodes          holders, imports, consumption, marks, stages, transit, replica_status
 //	statistics           counts, stats, times, obstacle, touched
 //	searches             directory, scan, search, agenda
 //	the AOF              aof, replay, compact

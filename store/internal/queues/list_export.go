@@ -29,7 +29,7 @@ func (s *Registry) ModeOf(now int64, name string) (m Mode) {
 		e := s.Settings().QueueOf(name)
 		m.PauseLeft, m.Held = max(0, s.FromClusterTime(e.PauseEnd())-now), e.PausedFor == model.ImportHold
 	}
-	onlyCopies := s.View().Role == model.Follower && !q.hasQueued
+	onlyCopies := s.RoleFor(q) == model.Follower && !q.hasQueued
 	if q.refs == 0 || onlyCopies {
 		return m
 	}
