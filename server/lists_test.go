@@ -212,6 +212,7 @@ func TestPushToAFullNode(t *testing.T) {
 	open.Do("MULTI")
 	require.Equal(t, queued, open.Do("RPUSH", "other", "x"), "a removal may follow")
 	require.Contains(t, open.Do("EXEC"), "-EXECABORT")
+	require.Equal(t, []any{int64(1), int64(1)}, transact(t, c, "DEL q", "RPUSH q x"), "the net growth counts")
 	require.Equal(t, []any{int64(1), int64(1)}, transact(t, c, "LLEN q", "DEL q"), "consumers can make room")
 }
 

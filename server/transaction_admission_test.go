@@ -102,7 +102,7 @@ func TestExecCountsByItsNetGrowth(t *testing.T) {
 	for _, add := range []string{"LPUSH to a", "ZADD later 1 a", "ADDJOB to a 0"} {
 		for _, remove := range []string{
 			"ZREM set a", "ZREM set a a; ZREMRANGEBYSCORE set 1 1", "ZPOPMAX set", "ZREMRANGEBYSCORE set 0 1", "ZREMRANGEBYRANK set 0 0",
-			"LREM list 0 b", "RPOP list; LREM list -1 b", "BLPOP none list 0", "LMPOP 1 list LEFT", "LTRIM list 1 -1", "DEL held",
+			"LREM list 0 b", "RPOP list; LREM list -1 b", "BLPOP none list 0", "LMPOP 1 list LEFT", "LTRIM list 1 -1",
 			"ACKJOB #", "FASTACK #; DELJOB #", "DELJOB #",
 		} {
 			require.NotRegexp(t, `(?m)^-`, onFullNode(remove+";"+add), "%s; %s", remove, add)
@@ -113,6 +113,8 @@ func TestExecCountsByItsNetGrowth(t *testing.T) {
 			require.Contains(t, onFullNode(remove+";"+add), "OOM", "%s; %s", remove, add)
 		}
 	}
+	require.NotRegexp(t, `(?m)^-`, onFullNode("DEL held; ADDJOB to a 0"))
+	require.Contains(t, onFullNode("DEL held; LPUSH held a"), "OOM", "as in Redis")
 	require.Equal(t, "*2\r\n:3\r\n+OK\r\n", onFullNode("LPUSH list c; LTRIM list 0 1"))
 	require.Equal(t, "*2\r\n:1\r\n:1\r\n", onFullNode("ZADD set 3 c; ZREMRANGEBYRANK set 0 -3"))
 	require.Contains(t, onFullNode("ZREM set a; ADDJOB to "+strings.Repeat("x", 1000)+" 0"), "OOM")

@@ -26,6 +26,7 @@ import (
 type additions struct {
 	removes    bool     // a command may end jobs
 	ends       bool     // such a command is no deletion; see deletions.go
+	takes      bool     // see takesJobs
 	opaque     bool     // an addition follows a command that a forecast cannot follow
 	seenOpaque bool     // there is such a command so far
 	queues     [][]byte // the full names of the queues of the ADDJOBs that are admitted with the EXEC
@@ -41,6 +42,7 @@ type additions struct {
 func (a *additions) note(cmd *Command) {
 	if cmd.Forecast.Removes {
 		a.removes, a.ends = true, a.ends || !isDeletion(cmd)
+		a.takes = a.takes || takesJobs(cmd)
 	}
 	if a.seenOpaque && addsJobs(cmd) {
 		a.opaque = true
@@ -53,9 +55,10 @@ func takesJobs(cmd *Command) bool {
 	return cmd.Forecast.Removes && cmd.Name != "del" && cmd.Name != "unlink"
 }
 
-// admitToQueue refuses a push or ZADD in MULTI while the node is above maxmemory, as Redis does. If the push may pass on a job, EXEC decides.
-func (s *Session) admitToQueue(cmd *Command) error {
-	if !cmd.Lists.Adds() || s.tx.takes || s.Node.Shards.StaysAmple(0) {
+// admitPush refuses the push or ZADD of a transaction while the node is above maxmemory, as Redis does both in MULTI and at EXEC.
+// If the push may pass on a job, the net growth decides instead.
+func (s *Session) admitPush(passesOn bool) error {
+	if passesOn || s.Node.Shards.StaysAmple(0) {
 		return nil
 	}
 	servesLists := s.Node.Peers.Standalone() || s.Node.Leader.Leads()
@@ -91,6 +94,11 @@ func (s *Session) includeJobs(t *transaction, span *listSpan) {
 // memory for the elements, which aborts the EXEC as in Redis. Other refusals go to span.err.
 func (s *Session) admitExec(t *transaction, span *listSpan, relaxed bool) error {
 	a, growth := &s.atomic.additions, span.growth.Memory+s.atomic.additions.jobMemory
+	if span.growth.Memory > 0 {
+		if err := s.admitPush(a.takes); err != nil {
+			return err
+		}
+	}
 	if !relaxed || span.hasRules || len(a.queues) > 0 {
 		a.forecast = s.forecastFrom(t, 0)
 	}

@@ -17,7 +17,7 @@ type transaction struct {
 	n       int    // number of commands
 	aborted bool   // a command was refused, so EXEC executes nothing
 	audited bool   // a command may need a line in the audit log
-	takes   bool   // a command takes jobs out of a queue, and a later push may pass them on
+	takes   bool   // takesJobs holds for a command that this node has queued
 
 	watched []watch // from EXEC on
 
@@ -64,10 +64,12 @@ func (s *Session) queue(cmd *Command, args [][]byte) {
 		s.Reply.Status("QUEUED")
 		return
 	}
-	if err := s.admitToQueue(cmd); err != nil {
-		t.abort()
-		s.Fail(err)
-		return
+	if cmd.Lists.Adds() {
+		if err := s.admitPush(t.takes); err != nil {
+			t.abort()
+			s.Fail(err)
+			return
+		}
 	}
 	size := int64(len(t.buf))
 	for _, a := range args {
