@@ -33,7 +33,7 @@ const comparesPerChange = 64
 // RemoveEqual deletes up to most jobs of a list that have the given body. It begins at the given end, and returns how many it deleted.
 func (qs *Queues) RemoveEqual(name, body []byte, side store.Side, most int) (deleted int, err error) {
 	var found []int
-	near := comparesPerChange * qs.shards.StepJobs()
+	near := qs.shards.StepJobs() * qs.shards.StepJobs() // about a million, so that an everyday LREM needs no snapshot and no pause
 	qs.Find(name, body, side, near, func(at int) bool {
 		found = append(found, at-len(found)) // where it is when those before it are gone
 		return len(found) < most
