@@ -4,7 +4,6 @@ import (
 	"time"
 
 	"github.com/disqo/disqo/server/beanstalk"
-	"github.com/disqo/disqo/server/resp"
 )
 
 // SpeakBeanstalk makes the connection use the protocol of beanstalkd instead of RESP. Call it before Serve.
@@ -22,7 +21,7 @@ func (c *Conn) runBeanstalk() bool {
 	}
 	c.reserved = 0
 	if step.Command != nil {
-		c.execute(resp.Command{Raw: input[:step.Used], Args: step.Command})
+		c.execute(step.Command, step.Used)
 	}
 	return true
 }

@@ -215,7 +215,7 @@ func (c *Conn) runNext() bool {
 	}
 	c.reserved = 0
 	if ok {
-		c.execute(cmd)
+		c.execute(cmd.Args, len(cmd.Raw))
 	} else {
 		c.s.RefuseInput(c.dec.Refused(), err)
 	}

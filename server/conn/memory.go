@@ -6,7 +6,6 @@ import (
 	"time"
 
 	"github.com/disqo/disqo/server/broker"
-	"github.com/disqo/disqo/server/resp"
 	"github.com/disqo/disqo/server/session/output"
 )
 
@@ -57,14 +56,14 @@ func (c *Conn) reserveInput() {
 	c.reserved = demand
 }
 
-// execute executes a command. If clients hold much, a command that may need more first waits for memory.
-func (c *Conn) execute(cmd resp.Command) {
-	a, args := c.Client.Memory, cmd.Args
+// execute executes a command of size bytes. If clients hold much, a command that may need more first waits for memory.
+func (c *Conn) execute(args [][]byte, size int) {
+	a := c.Client.Memory
 	switch {
 	case !a.Crowded():
 		c.s.Execute(args)
 		return
-	case c.s.Amplifies(args) && len(cmd.Raw) <= output.BusyBytes: // a larger command has waited for its input
+	case c.s.Amplifies(args) && size <= output.BusyBytes: // a larger command has waited for its input
 		args = c.freeBeforeWait(args)
 		defer a.AwaitReply(c.b.Config.Get().MaxJobSize)()
 	case a.Total() > 0:

@@ -46,9 +46,9 @@ func (d *Decoder) Next(lim *Limits) (cmd Command, ok bool, err error) {
 	d.maxSize = lim.maxBuffer()
 	d.partial = false
 	for d.err == nil && d.r < d.w {
-		cmd, ok, err = d.next(lim)
-		if len(cmd.Args) > 0 {
-			return cmd, true, nil
+		raw, args, ok, err := d.next(lim)
+		if len(args) > 0 {
+			return Command{raw, args}, true, nil
 		}
 		if err != nil {
 			return Command{}, false, d.fail(err)
@@ -81,35 +81,37 @@ func (d *Decoder) Refused() (name string) {
 func (d *Decoder) Partial() bool { return d.partial }
 
 // next parses one command. ok means that the command was consumed. It has no arguments if it was blank or skipped.
-func (d *Decoder) next(lim *Limits) (cmd Command, ok bool, err error) {
+// The fields of Command are separate results, because those stay in registers.
+func (d *Decoder) next(lim *Limits) (raw []byte, args [][]byte, ok bool, err error) {
 	if d.state.argsLeft == 0 && d.buf[d.r] != '*' {
-		return d.takeInline(lim)
+		cmd, ok, err := d.takeInline(lim)
+		return cmd.Raw, cmd.Args, ok, err
 	}
 	ok, err = d.scan(lim)
 	if !ok || err != nil {
-		return Command{}, false, err
+		return nil, nil, false, err
 	}
 	return d.takeMultibulk()
 }
 
 // takeMultibulk consumes the multibulk command for which scan returned true.
-func (d *Decoder) takeMultibulk() (Command, bool, error) {
-	s := d.state
-	raw := d.consume(s.pos)
+func (d *Decoder) takeMultibulk() (raw []byte, args [][]byte, ok bool, err error) {
+	count, tooLarge, dropped := d.state.argCount, d.state.tooLarge, d.state.dropped
+	raw = d.consume(d.state.pos)
 	switch {
-	case s.tooLarge != nil:
-		if s.tooLarge.Whole {
-			s.tooLarge.Size = s.dropped
+	case tooLarge != nil:
+		if tooLarge.Whole {
+			tooLarge.Size = dropped
 		}
-		return Command{}, true, s.tooLarge
-	case s.argCount == 0:
-		return Command{}, true, nil
+		return nil, nil, true, tooLarge
+	case count == 0:
+		return nil, nil, true, nil
 	}
-	ok, args, _, rest, err := redcon.ReadNextCommand(raw, d.argSlice(s.argCount))
-	if err != nil || !ok || len(rest) > 0 || len(args) != s.argCount {
-		return Command{}, false, errMismatch
+	ok, args, _, rest, err := redcon.ReadNextCommand(raw, d.argSlice(count))
+	if err != nil || !ok || len(rest) > 0 || len(args) != count {
+		return nil, nil, false, errMismatch
 	}
-	return Command{Raw: raw, Args: d.reserveArgs(args)}, true, nil
+	return raw, d.reserveArgs(args), true, nil
 }
 
 // consume removes the first size bytes from buf[r:] and returns them. The next command begins after them.
