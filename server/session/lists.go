@@ -109,7 +109,9 @@ func (s *Session) popFirst(p *Pop, lists [][]byte) (replied bool) {
 		got, err := s.take(q, p)
 		switch {
 		case got > 0:
-			s.insertHead(p, string(q), from, first)
+			if p.Count > 1 {
+				s.insertHead(p, string(q), from, first)
+			}
 			return true
 		case err != nil:
 			s.RefuseList(err)
@@ -160,10 +162,13 @@ func (p *Pop) none(r *resp.Reply) {
 	}
 }
 
-// take writes the elements that a pop gets from a list, without a head.
+// take writes the elements that a pop gets from a list. It writes their head only if the pop takes one, so their number is known.
 func (s *Session) take(queue []byte, p *Pop) (got int, err error) {
 	limit, first := len(s.Reply.B)+s.Out.ReplyLimit(), s.Out.Unconfirmed()
 	return s.Node.Queues.Fetch([][]byte{queue}, store.FetchOptions{Side: p.Side}, p.Count, &s.Logged, func(j *store.Job) bool {
+		if p.Count == 1 && p.Shape != Element {
+			p.head(&s.Reply, s.Access.ShownName(j.Queue), 1)
+		}
 		at := len(s.Reply.B)
 		if p.Side.OfSet() {
 			s.Out.Grow(len(j.Body) + memberHead)

@@ -1,8 +1,6 @@
 package sortedsets
 
 import (
-	"cmp"
-
 	"github.com/disqo/disqo/server/command/newjob"
 	"github.com/disqo/disqo/server/command/reply"
 	"github.com/disqo/disqo/server/internal/arg"
@@ -21,7 +19,7 @@ type adding struct {
 	pairs         [][]byte // scores and members in turn
 }
 
-func parseAdd(args [][]byte) (a adding) {
+func (a *adding) parse(args [][]byte) {
 	for a.pairs = args[2:]; len(a.pairs) > 0; a.pairs = a.pairs[1:] {
 		switch word := a.pairs[0]; {
 		case arg.Is(word, "NX"):
@@ -37,10 +35,9 @@ func parseAdd(args [][]byte) (a adding) {
 		case arg.Is(word, "INCR"):
 			a.Increment = true
 		default:
-			return a
+			return
 		}
 	}
-	return a
 }
 
 func (a *adding) check() error {
@@ -68,25 +65,31 @@ func (a *adding) names() (names [][]byte) {
 }
 
 // MembersOfAdd returns the members that a ZADD or ZINCRBY names.
-func MembersOfAdd(args [][]byte) [][]byte { return new(parseAdd(args)).names() }
+func MembersOfAdd(args [][]byte) [][]byte {
+	var a adding
+	a.parse(args)
+	return a.names()
+}
 
 // ZADD set [NX|XX] [GT|LT] [CH] [INCR] score member [score member ...]
-func ZAdd(s *session.Session, args [][]byte) { add(s, args[1], parseAdd(args)) }
+func ZAdd(s *session.Session, args [][]byte) { add(s, args, &adding{}) }
 
 // ZINCRBY set increment member
 func ZIncrBy(s *session.Session, args [][]byte) {
-	a := parseAdd(args)
-	a.Increment = true
-	add(s, args[1], a)
+	add(s, args, &adding{Scoring: store.Scoring{Increment: true}})
 }
 
-func add(s *session.Session, set []byte, a adding) {
+func add(s *session.Session, args [][]byte, a *adding) {
+	a.parse(args)
 	if err := a.check(); err != nil {
 		s.Fail(err)
 		return
 	}
-	cfg, members := s.Config.Get(), make([]store.Member, 0, 1) // one fits on the stack
-	refused := cmp.Or(arg.CheckQueueName(set, cfg), checkFramework(set, a.pairs[1]))
+	set, cfg, members := args[1], s.Config.Get(), make([]store.Member, 0, 1) // one fits on the stack
+	refused := arg.CheckQueueName(set, cfg)
+	if refused == nil {
+		refused = checkFramework(set, a.pairs[1])
+	}
 	for i := 0; i < len(a.pairs); i += 2 {
 		score, inRange, _ := arg.Float(a.pairs[i])
 		if !inRange {
@@ -102,7 +105,8 @@ func add(s *session.Session, set []byte, a adding) {
 		s.RefuseList(refused)
 		return
 	}
-	p := queueing.Push{Bodies: a.names(), Mark: s.PushMark()}
+	var p queueing.Push
+	p.Bodies, p.Mark = a.names(), s.PushMark()
 	newjob.DescribeMembers(&p.Spec, &s.Attributes, set)
 	s.AddElements(&p, func() (int, error) {
 		r, err := s.Node.Queues.AddMembers(&p, members, a.Scoring, &s.Logged)

@@ -20,7 +20,8 @@ func Forecasts() map[string]forecast.Step {
 }
 
 func followAdd(f *forecast.Forecast, args [][]byte) {
-	a := parseAdd(args)
+	var a adding
+	a.parse(args)
 	if a.check() != nil || a.OnlyKnown {
 		return
 	}

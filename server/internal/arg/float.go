@@ -11,8 +11,8 @@ import (
 // Float parses a number as Redis does, with strtod of C. That takes hexadecimal numbers without an exponent, and no underscores. NaN is
 // no number. If it is too large or too small for a float, inRange is false, and x is infinite or 0.
 func Float(b []byte) (x float64, inRange, ok bool) {
-	if n, isInt := StrictInt(b); isInt && n != 0 {
-		return float64(n), true, true
+	if x, isWhole := parseWhole(b); isWhole {
+		return x, true, true
 	}
 	text, exponent := strings.ToLower(string(b)), "e"
 	if strings.Contains(text, "x") {
@@ -28,4 +28,14 @@ func Float(b []byte) (x float64, inRange, ok bool) {
 	digits, _, _ := strings.Cut(text, exponent)
 	underflows := x == 0 && strings.Trim(digits, "+-0.x") != ""
 	return x, err == nil && !underflows, true
+}
+
+// parseWhole parses the usual score or timeout, which is a whole number, faster than strconv.
+func parseWhole(b []byte) (x float64, ok bool) {
+	sign := 1.0
+	if len(b) > 0 && b[0] == '-' {
+		sign, b = -1, b[1:]
+	}
+	n, ok := parseDigits(b)
+	return sign * float64(n), ok && len(b) > 0
 }

@@ -98,6 +98,7 @@ func (s *Shard) PrepareMembers(now int64, name []byte) error {
 
 // addMember gives a member its score. A known one is replaced by a new job.
 func (s *Shard) addMember(now int64, q *queues.Queue, spec *model.Spec, m *Member, how Scoring, r *Scored, fx *model.Effects) error {
+	q.ExpectScore(m.Score)
 	old := q.Member(m.Name)
 	spec.ID, r.Score, r.Skipped = m.NewID, m.Score, how.OnlyKnown
 	if old != 0 {

@@ -180,20 +180,29 @@ func (set *SortedSet) at(from model.Side, rank int) uint32 {
 	return set.byScore.At(rank).Job
 }
 
+// cachedMembers is how many members take about 5 MB. A smaller set that is in use stays in the processor's cache.
+const cachedMembers = 1 << 14
+
+// ExpectScore says that a live queue is about to get a member. So the two indexes wait for the memory at the same time.
+func (q *Queue) ExpectScore(score float64) {
+	if q.jobs.members > cachedMembers {
+		q.jobs.set.byScore.Expect(score)
+	}
+}
+
 // expectPops loads what the next pops of the lowest members need into the processor's cache. Unlike the elements of a list, they lie all
 // over the memory. A slot comes one pop earlier than the places that it names.
 //
 // With a million members, this saves 9% of the CPU time in BenchmarkSortedSetCycle, and 26% of that of ZPOPMIN alone.
 func (set *SortedSet) expectPops() {
 	next, s := set.byScore.First(), set.table
-	if len(next) < 2 {
+	if set.Len() <= cachedMembers || len(next) < 2 {
 		return
 	}
 	s.ExpectMember(next[1].Job)
 	j := s.Slot(next[0].Job)
-	set.byMember.Expect(byHash(next[0]))
+	set.byMember.Expect(byHash(next[0]).Key)
 	s.ExpectStop(j)
-	s.Expect(j.ID())
 	if body := s.BodyOf(j); len(body) > 0 {
 		memory.Prefetch(&body[0])
 		memory.Prefetch(&body[len(body)-1])

@@ -43,27 +43,38 @@ func (t *Tree) Len() int { return t.root.size }
 // stride is how many entries fit a cache line.
 const stride = 4
 
-// search returns the position of the first entry of a node that is not before e. It scans the keys, because then the processor loads
-// several cache lines at a time. Ties cost more, so it bisects those.
-func (t *Tree) search(n *node, e Entry) (i int, equal bool) {
-	entries := n.entries
-	for next := uint(stride); next < uint(len(entries)) && entries[next].Key < e.Key; next += stride { // unsigned: no bounds check
-		i = int(next)
+// below returns how many entries have a lower key. It scans them, because then the processor loads several cache lines at a time.
+func below(entries []Entry, key float64) int {
+	i := uint(stride) // unsigned: no bounds check
+	for i < uint(len(entries)) && entries[i].Key < key {
+		i += stride
 	}
-	for i < len(entries) && entries[i].Key < e.Key {
+	i -= stride
+	for i < uint(len(entries)) && entries[i].Key < key {
 		i++
 	}
-	end := i
-	for ; end < len(entries) && entries[end].Key == e.Key; end++ {
-		if entries[end].Job == e.Job {
-			return end, true
-		}
-	}
-	if i == end {
+	return int(i)
+}
+
+// search returns the position of the first entry of a node that is not before e.
+func (t *Tree) search(n *node, e Entry) (i int, equal bool) {
+	i = below(n.entries, e.Key)
+	if i == len(n.entries) || n.entries[i].Key != e.Key {
 		return i, false
 	}
-	k, equal := sort.Find(end-i, func(k int) int { return t.tie(e.Job, entries[i+k].Job) })
+	k, equal := t.searchTies(n.entries[i:], e)
 	return i + k, equal
+}
+
+// searchTies is like search, for entries that begin with the key of e. Comparing jobs costs more than comparing keys, so it bisects.
+func (t *Tree) searchTies(entries []Entry, e Entry) (i int, equal bool) {
+	ties := 0
+	for ; ties < len(entries) && entries[ties].Key == e.Key; ties++ {
+		if entries[ties].Job == e.Job {
+			return ties, true
+		}
+	}
+	return sort.Find(ties, func(k int) int { return t.tie(e.Job, entries[k].Job) })
 }
 
 // Get returns the entry that is equal to e, or the zero Entry.
@@ -80,12 +91,11 @@ func (t *Tree) Get(e Entry) Entry {
 	}
 }
 
-// Expect says that an entry will be needed soon.
-func (t *Tree) Expect(e Entry) {
+// Expect says that the place of a key will be needed soon.
+func (t *Tree) Expect(key float64) {
 	n := &t.root
 	for n.children != nil {
-		i, _ := t.search(n, e)
-		n = &n.children[min(i, len(n.children)-1)]
+		n = &n.children[min(below(n.entries, key), len(n.children)-1)]
 	}
 	for i := 0; i < len(n.entries); i += stride {
 		memory.Prefetch(&n.entries[i])
@@ -97,7 +107,7 @@ func (t *Tree) Set(e Entry) (old Entry, replaced bool) {
 	old, replaced = t.set(&t.root, e)
 	if len(t.root.entries) >= splitAt {
 		t.root = node{entries: make([]Entry, 1), children: []node{t.root}, size: t.root.size}
-		t.root.mend(0)
+		t.root.split(0)
 	}
 	return old, replaced
 }
@@ -106,12 +116,18 @@ func (t *Tree) set(n *node, e Entry) (old Entry, replaced bool) {
 	switch i, equal := t.search(n, e); {
 	case n.children != nil:
 		i = min(i, len(n.children)-1)
-		old, replaced = t.set(&n.children[i], e)
-		n.mend(i)
+		child := &n.children[i]
+		old, replaced = t.set(child, e)
+		n.entries[i] = child.last()
+		if len(child.entries) == splitAt {
+			n.split(i)
+		}
 	case equal:
 		old, replaced, n.entries[i] = n.entries[i], true, e
 	default:
-		n.entries = slices.Insert(n.entries, i, e)
+		n.entries = append(n.entries, e) // slices.Insert takes three times as many instructions
+		copy(n.entries[i+1:], n.entries[i:])
+		n.entries[i] = e
 	}
 	if !replaced {
 		n.size++
@@ -121,7 +137,8 @@ func (t *Tree) set(n *node, e Entry) (old Entry, replaced bool) {
 
 // Delete removes the entry that is equal to e, and returns it.
 func (t *Tree) Delete(e Entry) (old Entry, found bool) {
-	isFirst := t.Len() > 0 && t.First()[0].Job == e.Job && t.First()[0].Key == e.Key // as in most pops
+	first := t.First()
+	isFirst := len(first) > 0 && first[0].Job == e.Job && first[0].Key == e.Key // as in most pops
 	old, found = t.delete(&t.root, e, isFirst)
 	for len(t.root.children) == 1 {
 		t.root = t.root.children[0]
@@ -148,15 +165,18 @@ func (t *Tree) delete(n *node, e Entry, isFirst bool) (old Entry, found bool) {
 	return old, found
 }
 
-// mend is called when a child has changed.
+// split makes two nodes of a full child.
+func (n *node) split(i int) {
+	right := n.children[i].cutHalf()
+	n.entries[i] = n.children[i].last()
+	n.entries, n.children = slices.Insert(n.entries, i+1, right.last()), slices.Insert(n.children, i+1, right)
+}
+
+// mend is called when a child may have lost an entry.
 func (n *node) mend(i int) {
 	switch child := &n.children[i]; {
 	case len(child.entries) == 0:
 		n.remove(i)
-	case len(child.entries) == splitAt:
-		right := child.cutHalf()
-		n.entries[i] = child.last()
-		n.entries, n.children = slices.Insert(n.entries, i+1, right.last()), slices.Insert(n.children, i+1, right)
 	case i > 0 && n.mayJoin(i-1):
 		n.join(i - 1)
 	case i+1 < len(n.children) && n.mayJoin(i):

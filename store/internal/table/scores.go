@@ -34,7 +34,7 @@ func (s *slots) IsMember(h uint32) bool {
 // ExpectMember says that a member will be needed soon.
 func (s *slots) ExpectMember(h uint32) {
 	sl, i := s.slabs[(h-1)/SlabSlots], (h-1)%SlabSlots
-	if attributes, scores := sl.attributes, sl.scores; attributes != nil && scores != nil {
+	if attributes, scores, kinds := sl.attributes, sl.scores, sl.kinds; attributes != nil && scores != nil && kinds != nil {
 		j := s.Slot(h)
 		memory.Prefetch(j)
 		memory.PrefetchEnd(j)
@@ -42,6 +42,7 @@ func (s *slots) ExpectMember(h uint32) {
 		memory.PrefetchEnd(&attributes[i])
 		memory.Prefetch(&scores.of[i])
 		memory.Prefetch(&scores.has[i])
+		memory.Prefetch(&kinds[i])
 	}
 }
 
