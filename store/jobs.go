@@ -36,9 +36,9 @@ func (s *Shard) Unblock(t *Ticket, fx *Effects) { s.layers.Unblock(t, fx) }
 // Ack acknowledges a job: it is done. See [protocol.Shard.Ack].
 func (s *Shard) Ack(now int64, id *jobid.ID, fx *Effects) bool { return s.layers.Ack(now, id, fx) }
 
-// AckDelivery acknowledges the delivery with a token, or any delivery if token is 0. See [protocol.Shard.AckDelivery].
-func (s *Shard) AckDelivery(now int64, id *jobid.ID, token int64, fx *Effects) (bool, error) {
-	return s.layers.AckDelivery(now, id, token, fx)
+// AckPop acknowledges a popped job whose reply has arrived. See [protocol.Shard.AckPop].
+func (s *Shard) AckPop(now int64, id *jobid.ID, fx *Effects) (bool, error) {
+	return s.layers.AckPop(now, id, fx)
 }
 
 // Delete removes a job from this node, in whatever state, and reports whether it was known. See [protocol.Shard.Delete].

@@ -10,9 +10,9 @@ import (
 
 	"github.com/disqo/disqo/replication"
 	"github.com/disqo/disqo/server/node/nodetest"
-	"github.com/disqo/disqo/server/node/queueing"
 	"github.com/disqo/disqo/server/node/shards"
 	"github.com/disqo/disqo/store"
+	"github.com/disqo/disqo/store/jobid"
 	"github.com/disqo/disqo/store/nodeset"
 )
 
@@ -85,9 +85,9 @@ func replicatedCycle(t testing.TB, batch int) (life func()) {
 	}
 	first, queues, body := c.Nodes[0], [][]byte{[]byte("queue")}, make([]byte, 128)
 	var spec store.Spec
-	var got []queueing.Delivered
+	var got []jobid.ID
 	var logged shards.AOFPos
-	take := func(j *store.Job) bool { got = append(got, queueing.Delivered{ID: j.ID}); return true }
+	take := func(j *store.Job) bool { got = append(got, j.ID); return true }
 	add := func() {
 		for range batch {
 			spec = store.Spec{Queue: queues[0], Body: body, Retry: 300, TTL: 3600, Repl: 3, Sync: 2}

@@ -17,7 +17,6 @@ import (
 	"github.com/disqo/disqo/server/node"
 	"github.com/disqo/disqo/server/node/clock"
 	"github.com/disqo/disqo/server/node/peers"
-	"github.com/disqo/disqo/server/node/queueing"
 	"github.com/disqo/disqo/server/node/shards"
 	"github.com/disqo/disqo/store"
 	"github.com/disqo/disqo/store/jobid"
@@ -260,9 +259,9 @@ func (m *Node) AddBacklog(count, size int, copies uint16, retry uint32) {
 // Poll fetches jobs of the queue q for some time, and returns how many it got. ack says whether it acknowledges them.
 func (m *Node) Poll(d time.Duration, ack bool) (got int) {
 	for ; d > 0; d -= 50 * time.Millisecond {
-		var jobs []queueing.Delivered
+		var jobs []jobid.ID
 		_, err := m.Queues.Fetch([][]byte{[]byte("q")}, store.FetchOptions{}, 100, &shards.AOFPos{}, func(j *store.Job) bool {
-			jobs = append(jobs, queueing.Delivered{ID: j.ID})
+			jobs = append(jobs, j.ID)
 			return true
 		})
 		require.NoError(m.Cluster.T, err)

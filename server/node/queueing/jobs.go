@@ -9,28 +9,22 @@ import (
 // The methods in this file change this node's copy of a job; commands for its owner are in package ownercall. After an error,
 // usually because the AOF had no space, the job has not changed. The methods of store.Shard with the same names say more.
 
-// Delivered is the id of a job, with the token of a delivery or 0.
-type Delivered struct {
-	ID    jobid.ID
-	Token int64
-}
-
 // AckAll acknowledges popped jobs at this node, and returns how many were known and not yet acknowledged. Neighbours in
 // the same shard share one change.
 // After an error, some of the jobs may be acknowledged; after store.ErrTooManyAcks, all that the node knows are.
-func (qs *Queues) AckAll(jobs []Delivered, logged *shards.AOFPos) (acked int, err error) {
+func (qs *Queues) AckAll(jobs []jobid.ID, logged *shards.AOFPos) (acked int, err error) {
 	var refused error
 	for len(jobs) > 0 && err == nil {
-		sh, k := qs.shards.ByHash(jobs[0].ID.Hash()), 1
-		for k < min(len(jobs), shards.FetchBatch) && qs.shards.ByHash(jobs[k].ID.Hash()) == sh {
+		sh, k := qs.shards.ByHash(jobs[0].Hash()), 1
+		for k < min(len(jobs), shards.FetchBatch) && qs.shards.ByHash(jobs[k].Hash()) == sh {
 			k++
 		}
 		err = qs.shards.Apply(sh, shards.ForJobs(k), logged, func(s *store.Shard, now int64, fx *store.Effects) {
 			for i := 1; i < k; i++ {
-				s.Expect(&jobs[i].ID)
+				s.Expect(&jobs[i])
 			}
 			for i := range jobs[:k] {
-				switch ok, err := s.AckDelivery(now, &jobs[i].ID, jobs[i].Token, fx); {
+				switch ok, err := s.AckPop(now, &jobs[i], fx); {
 				case ok:
 					acked++
 				case err != nil:

@@ -5,7 +5,6 @@ import (
 
 	"github.com/disqo/disqo/replication/forward/message"
 	"github.com/disqo/disqo/server/node"
-	"github.com/disqo/disqo/server/node/queueing"
 	"github.com/disqo/disqo/server/node/shards"
 	"github.com/disqo/disqo/store"
 	"github.com/disqo/disqo/store/jobid"
@@ -139,7 +138,7 @@ func (o *Buffer) AckPops(arrived []Delivery) bool {
 		o.ids = o.ids[:0]
 		for i := range part {
 			if part[i].Popped {
-				o.ids = append(o.ids, queueing.Delivered{ID: part[i].id})
+				o.ids = append(o.ids, part[i].id)
 			}
 		}
 		if _, err := o.broker.Node.Queues.AckAll(o.ids, &shards.AOFPos{}); err != nil {

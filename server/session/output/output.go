@@ -15,8 +15,8 @@ package output
 
 import (
 	"github.com/disqo/disqo/server/broker"
-	"github.com/disqo/disqo/server/node/queueing"
 	"github.com/disqo/disqo/server/resp"
+	"github.com/disqo/disqo/store/jobid"
 )
 
 // Buffer is the output of one session. Only the session's goroutine may use it, unless a method says otherwise.
@@ -39,9 +39,9 @@ type Buffer struct {
 	slotBytes int     // the sum of Slot.bytes
 	due       int64   // see Due
 
-	deliveries []Delivery           // jobs in replies that may not have arrived completely, ordered by offset
-	pops       int                  // how many of them were popped from lists
-	ids        []queueing.Delivered // reused by AckPops
+	deliveries []Delivery // jobs in replies that may not have arrived completely, ordered by offset
+	pops       int        // how many of them were popped from lists
+	ids        []jobid.ID // reused by AckPops
 }
 
 // Init makes the buffer manage reply.

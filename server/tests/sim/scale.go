@@ -6,7 +6,6 @@ import (
 	"text/tabwriter"
 	"time"
 
-	"github.com/disqo/disqo/server/node/queueing"
 	"github.com/disqo/disqo/server/node/shards"
 	"github.com/disqo/disqo/store"
 	"github.com/disqo/disqo/store/jobid"
@@ -128,7 +127,7 @@ func (m *measurement) localJobs() {
 	m.count("its GETJOB and ACKJOB", scaleJobs, func() int64 {
 		for i, p := range at {
 			_, err := p.node.Queues.Fetch([][]byte{fmt.Append(nil, "own", p.num)}, store.FetchOptions{}, 1, &shards.AOFPos{}, func(*store.Job) bool { return true })
-			if acked, _ := p.node.Queues.AckAll([]queueing.Delivered{{ID: ids[i]}}, &shards.AOFPos{}); acked == 0 || err != nil {
+			if acked, _ := p.node.Queues.AckAll(ids[i:i+1], &shards.AOFPos{}); acked == 0 || err != nil {
 				s.fail("scale", nil, "a job is gone: %v", err)
 			}
 			p.scheduleTimers()

@@ -148,7 +148,11 @@ func (s *Shard) Ack(now int64, id *jobid.ID, fx *model.Effects) bool {
 // AckDelivery acknowledges the delivery with a token, or any delivery if token is 0. It does nothing if there was a later one. It
 // refuses with ErrTooManyAcks.
 func (s *Shard) AckDelivery(now int64, id *jobid.ID, token int64, fx *model.Effects) (bool, error) {
-	h := s.Handle(id)
+	return s.ackJob(now, s.Handle(id), id, token, fx)
+}
+
+// ackJob is AckDelivery after the look-up. h is 0 if the job is unknown.
+func (s *Shard) ackJob(now int64, h uint32, id *jobid.ID, token int64, fx *model.Effects) (bool, error) {
 	if h == 0 {
 		return false, s.addOrphanAck(now, id, token, fx)
 	}

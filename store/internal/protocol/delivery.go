@@ -94,14 +94,14 @@ func (s *Shard) pop(now int64, q *queues.Queue, how model.FetchOptions, fx *mode
 	return s.lease(now, q, h, &how, fx)
 }
 
-// lease delivers a job that has just left the order of its queue.
+// lease delivers a job that has just left the order of its queue. A pop gets only a PopView.
 func (s *Shard) lease(now int64, q *queues.Queue, h uint32, how *model.FetchOptions, fx *model.Effects) *model.Job {
 	j := s.Slot(h)
 	s.BeginDelivery(now, q, h, j)
 	if how.Tries && s.Attributes(h) == nil {
 		s.AddAttributes(h).RaiseTries(j.Counts().Nacks) // of the earlier failures, only these are known
 	}
-	if how.Consumer != 0 || s.HasHistoriesOrScores() {
+	if how.Consumer != 0 || s.History(h) != nil {
 		s.trackDelivery(now, h, how.Consumer, fx)
 	}
 	s.Reschedule(h, func() {
@@ -117,14 +117,22 @@ func (s *Shard) lease(now int64, q *queues.Queue, h uint32, how *model.FetchOpti
 	if j.Retry() > 0 || !planted.Is(planted.UnloggedOnce) {
 		s.JournalState(h, j.Retry() == 0, fx)
 	}
-	token := s.NewToken(now, j.ID(), how, fx)
+	var token int64
+	if how.Token || s.HasTokens() {
+		token = s.NewToken(now, j.ID(), how, fx)
+	}
 	switch {
 	case j.Retry() > 0 && s.Copies(h) != nil && token != 0:
 		s.sendLeased(now, h, s.Others(h), false, fx)
 	case how.Side == 0: // after a crash, a pop that is not acknowledged is undone
 		s.announceSoon(now, h)
 	}
-	view := s.JobView(h)
+	var view *model.Job
+	if how.Side == 0 {
+		view = s.JobView(h)
+	} else {
+		view = s.PopView(h, j)
+	}
 	view.Token = token
 	if s.Observer() != nil {
 		s.Observer().Delivers(view, *how)

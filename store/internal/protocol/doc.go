@@ -18,7 +18,7 @@
 //	delivery.go                into the queue, and out to a consumer
 //	failures.go                back after a NACK or an expired lease, or dead
 //	policy.go                  the node's defaults for a failure and for the end of the TTL
-//	acks.go                    all holders forget it
+//	acks.go, pops.go           all holders forget it
 //	questions.go, location.go  the holders agree on its owner
 //	takeover.go, repair.go     another holder replaces a dead owner, and lost copies are replaced
 //	demand.go, handover.go     it moves to a node with consumers

@@ -159,3 +159,13 @@ func (s *Table) JobView(h uint32) *model.Job {
 	}
 	return v
 }
+
+// PopView returns the part of JobView that a pop needs: ID, Queue, Body, Retry, NextQueue, DeliverySeq, and the score in Attributes.
+// The next call overwrites it.
+func (s *Table) PopView(h uint32, j *Slot) *model.Job {
+	v := &s.popped
+	v.ID, v.Queue, v.Body, v.Attributes = j.id, s.queueName(j.queue), s.BodyOf(j), &s.poppedScore
+	v.Retry, v.NextQueue, v.DeliverySeq = j.retry, j.qtime, j.flags>>seqShift
+	s.poppedScore.Score, s.poppedScore.Scored = s.ScoreOf(h)
+	return v
+}

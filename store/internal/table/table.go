@@ -38,6 +38,8 @@ type Table struct {
 	pressure        Pressure
 	shown           model.Job       // the view that JobView returns,
 	shownAttributes wire.Attributes // and its attributes
+	popped          model.Job       // the view that PopView returns,
+	poppedScore     wire.Attributes // and its attributes
 	seed            uint64          // of Random
 	wide            map[uint32]wide
 	informed        map[uint32]nodeset.Set // holders that know of the latest death or return, for each job whose holders are being told
@@ -184,7 +186,10 @@ func (s sender) Token(id jobid.ID) int64 { return s.of.tokens[id].value }
 
 // BodyOf returns the body of a job.
 func (s *Table) BodyOf(j *Slot) []byte {
-	return s.arena.Get(j.body, j.chunk())[j.chunk()-int(j.bodyLen):]
+	if j.flags&flagDelay != 0 {
+		return s.arena.Get(j.body, j.chunk())[delayBytes:]
+	}
+	return s.arena.Get(j.body, int(j.bodyLen))
 }
 
 // delayOf returns the DELAY of a job, in seconds.
