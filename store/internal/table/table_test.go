@@ -24,7 +24,7 @@ func TestTimesChangeInReschedule(t *testing.T) {
 		"setAsked", "noteLocation", "scheduleInforming", "stopInforming",
 	}
 	exempt := []string{
-		"newJob", "addCopy", "addMoved", "startCopies", "setPosition", "setCreated", "inheritTTL", "restoreSlot", // before the timer starts
+		"newJob", "addCopy", "addMoved", "startCopies", "setPlaceAndRank", "setCreated", "inheritTTL", "restoreSlot", // before the timer starts
 		"settleState", "settleCopies", "informLater", "ownLease", "resumeClock", "forgetLocation", // within Reschedule, or before the timer starts
 	}
 	found := 0
