@@ -139,9 +139,6 @@ func (h *TxLock) openGates() {
 // the owner's client may get its answers.
 func (h *TxLock) End(logged *AOFPos) {
 	defer h.reset()
-	for _, sh := range h.steps.shards { // a failover after the answer must not undo the last steps
-		_ = h.pause(Reservation{}, sh, (*store.Shard).StepsConfirmed) // only a reservation can fail
-	}
 	h.release()
 	logged.Add(h.logged)
 	h.carryOut()
@@ -176,9 +173,13 @@ func emptied[T any](list []T) []T {
 	return list[:0]
 }
 
-// release serves the waiting consumers, appends the records, and frees the shards. It frees them even if a change panics.
+// release waits until the steps are confirmed, serves the waiting consumers, appends the records, and frees the shards. It frees them
+// even after a panic.
 func (h *TxLock) release() {
 	defer h.openGates()
+	for _, sh := range h.steps.shards { // a failover after the answer must not undo the last steps
+		_ = h.pause(Reservation{}, sh, (*store.Shard).StepsConfirmed) // only a reservation can fail
+	}
 	h.serving = true
 	if h.steps.locked {
 		h.unlockQueues()

@@ -93,9 +93,12 @@ func (p *proc) resumeBlocked() {
 	}
 }
 
-// endCoroutines is called when the simulation is over.
+// endCoroutines is called when the simulation is over. It unwinds the tasks that still wait, such as those of killed nodes. If one of
+// their deferred calls waits again, it is unwound too.
 func (s *sim) endCoroutines() {
 	for _, c := range s.coroutines.all {
+		s.coroutines.current = c
 		c.end()
 	}
+	s.coroutines.current = nil
 }
