@@ -21,6 +21,12 @@ func (s *Shard) KeyOwner(now int64, spec *Spec) (id jobid.ID, taken bool) {
 	return s.layers.KeyOwner(now, spec)
 }
 
+// AskForKey claims the key of a job as Add does, but adds nothing. If the key belongs to another job, the error is *Taken, here or for
+// the Adder.
+func (s *Shard) AskForKey(now int64, spec *Spec, fx *Effects) (waits bool, err error) {
+	return s.layers.AskForKey(now, spec, fx)
+}
+
 // BlocksPop reports whether a pause, a limit or ORDERED keeps a pop from the jobs of a queue.
 func (s *Shard) BlocksPop(now int64, name []byte, side Side) bool {
 	return s.layers.BlocksPop(now, name, side)

@@ -11,6 +11,7 @@ import (
 	"github.com/disqo/disqo/server/session/route"
 	"github.com/disqo/disqo/store"
 	"github.com/disqo/disqo/store/jobid"
+	"github.com/disqo/disqo/store/unique"
 )
 
 // An EXEC cannot be undone, so its additions are admitted together, before its first command:
@@ -32,10 +33,11 @@ type additions struct {
 	queues     [][]byte // the full names of the queues of the ADDJOBs that are admitted with the EXEC
 	jobMemory  int64    // what their jobs need
 
-	forecast *forecast.Forecast // nil if none was needed
-	class    admission.Class
-	admitted bool  // the additions need not ask again
-	err      error // why no further job is added or removed
+	forecast  *forecast.Forecast       // nil if none was needed
+	keyOwners map[unique.Name]jobid.ID // see admitDuplicates
+	class     admission.Class
+	admitted  bool  // the additions need not ask again
+	err       error // why no further job is added or removed
 }
 
 // note is called for each command of the transaction.
@@ -124,10 +126,33 @@ func (s *Session) admitExec(t *transaction, span *listSpan, relaxed bool) error 
 	return nil
 }
 
+// admitDuplicates is called after admitExec has set span.err. An ADDJOB adds nothing if its key is taken, which only other nodes may
+// know. So it asks them, without the transaction lock, and decides again.
+func (s *Session) admitDuplicates(t *transaction, span *listSpan, relaxed bool) error {
+	a, refusal := &s.atomic.additions, span.err
+	if a.forecast == nil || s.Node.Peers.Size() == 1 {
+		return nil
+	}
+	keys := a.forecast.FreeKeys()
+	if len(keys) == 0 {
+		return nil
+	}
+	s.endTxLock()
+	a.keyOwners = s.Node.Lookups.FindKeyOwners(keys)
+	s.lockSpan(span)
+	if span.err != nil || len(a.keyOwners) == 0 {
+		span.err = refusal
+		return nil
+	}
+	a.class = admission.New
+	return s.admitExec(t, span, relaxed)
+}
+
 // forecastFrom makes the dry run of a transaction from the command with a number on.
 func (s *Session) forecastFrom(t *transaction, first int) *forecast.Forecast {
 	f := &forecast.Forecast{Node: s.Node, Config: s.Config.Get(), ByConsumer: s.Access.User().MayConsume()}
 	f.Elsewhere = func(id *jobid.ID) bool { return len(s.atomic.found[*id].Queues) > 0 }
+	f.KeyOwners = s.atomic.additions.keyOwners
 	withJobs := first == 0 && len(s.atomic.additions.queues) > 0
 	for cmd, args := range s.commandsOf(t.from(first)) {
 		if standsAlone := cmd.IsAddJob && !withJobs; cmd.Forecast.Follow != nil && !standsAlone {

@@ -261,6 +261,9 @@ func (s *Session) prepareExec(t *transaction, span *listSpan) (abort error) {
 	s.lockSpan(span)
 	if adds && span.err == nil {
 		abort = s.admitExec(t, span, relaxed)
+		if span.err != nil {
+			abort = s.admitDuplicates(t, span, relaxed)
+		}
 	}
 	if adds {
 		a.err = span.err

@@ -42,6 +42,7 @@ type Spec struct {
 
 	// Only the store sets these.
 	Unattended  bool           // see KeepWaiting
+	OnlyAsks    bool           // see AskForKey
 	FirstLeader uint16         // a node that may have added the job too; Self: none. See protocol/list_repeats.go
 	Place       func(h uint32) // gives the job with that handle its position in a list, instead of Side
 }

@@ -1,4 +1,5 @@
 // Package lookup finds out which queue has a job. Read FindQueues first; search.go asks the other nodes.
+// keys.go finds the job that has a UNIQUE key.
 //
 // Rights are about queues, but a job's id has only 16 bits of a hash of its queue, and a user can find a name with the
 // same hash. So a node that does not hold a job asks the others which queue has it (ownercall/find.go). A job stays in its

@@ -11,6 +11,7 @@ import (
 	"github.com/disqo/disqo/server/node"
 	"github.com/disqo/disqo/store"
 	"github.com/disqo/disqo/store/jobid"
+	"github.com/disqo/disqo/store/unique"
 	"github.com/disqo/disqo/store/wire"
 )
 
@@ -28,8 +29,9 @@ type Follow func(f *Forecast, args [][]byte)
 type Forecast struct {
 	Node       *node.Node
 	Config     *config.Config
-	ByConsumer bool                    // see store.Spec
-	Elsewhere  func(id *jobid.ID) bool // reports whether another node holds a job that this one lacks
+	ByConsumer bool                     // see store.Spec
+	Elsewhere  func(id *jobid.ID) bool  // reports whether another node holds a job that this one lacks
+	KeyOwners  map[unique.Name]jobid.ID // what other nodes have said about keys; may be nil
 
 	refusal        error
 	added, removed store.Load // with bytes of memory
@@ -38,8 +40,9 @@ type Forecast struct {
 	jobs           []Job
 	queues         map[string]*queue
 	ended          map[jobid.ID]bool
-	uncounted      map[uint16]bool // see StopCounting
-	zeros          []byte          // see blank
+	named          map[jobid.ID]bool // the jobs of EndJob, also the unknown ones; only kept for KeyOwners
+	uncounted      map[uint16]bool   // see StopCounting
+	zeros          []byte            // see blank
 }
 
 // Job is what an ADDJOB adds.
@@ -99,15 +102,35 @@ func (f *Forecast) isDuplicate(spec *store.Spec) (duplicate bool) {
 		f.Node.Shards.ByQueue(spec.Queue).Read(func(s *store.Shard) {
 			id, taken := s.KeyOwner(f.Node.Clock.Now(), spec)
 			duplicate = taken && !f.ended[id]
+			if id, elsewhere := f.KeyOwners[keyOf(spec)]; elsewhere && !taken {
+				duplicate = !f.named[id]
+			}
 		})
 	}
 	return duplicate
+}
+
+// FreeKeys returns the UNIQUE keys that the forecast has taken to be free.
+func (f *Forecast) FreeKeys() (keys []unique.Name) {
+	for _, job := range f.jobs {
+		if len(job.Spec.Unique) > 0 {
+			keys = append(keys, keyOf(job.Spec))
+		}
+	}
+	return keys
+}
+
+func keyOf(spec *store.Spec) unique.Name {
+	return unique.Name{Queue: string(spec.Queue), Text: string(spec.Unique)}
 }
 
 // EndJob follows the acknowledgement or deletion of a job. token is that of a delivery, or 0.
 func (f *Forecast) EndJob(id jobid.ID, token int64) {
 	if f.ended[id] {
 		return
+	}
+	if len(f.KeyOwners) > 0 {
+		put(&f.named, id, true)
 	}
 	var name string
 	var e element

@@ -44,6 +44,16 @@ var modelCases = map[string]string{
 		A ADDJOB q j 0 RETRY 0 REPLICATE 1 UNIQUE key FOR 100
 		B FLUSHDB
 		B ADDJOB q k 0 UNIQUE key`,
+	"a duplicate in an EXEC needs no room, wherever its key is": `
+		A ADDJOB q j 0 REPLICATE 1 DELAY 100 UNIQUE key
+		B ADDJOB work w 0
+		L PAUSE q IN BCAST
+		wait 200ms
+		B MULTI; ACKJOB #w; ADDJOB q k 0 UNIQUE other; EXEC
+		B MULTI; ACKJOB #j; ADDJOB q l 0 UNIQUE key; EXEC
+		B MULTI; ACKJOB #w; ADDJOB q m 0 UNIQUE key; EXEC
+		L RPUSH list e
+		L MULTI; LPOP list; ADDJOB q n 0 UNIQUE key; EXEC`,
 	"a member among the jobs of a command": `
 		A ADDJOB q j 0 DELAY 100
 		B ADDJOB q k 0 DELAY 100

@@ -48,6 +48,13 @@ func (s *Shard) KeyOwner(now int64, spec *model.Spec) (id jobid.ID, taken bool) 
 	return known.Owner()
 }
 
+// AskForKey claims the key of a job as Add does, but adds nothing. If the key belongs to another job, the error is *Taken, here or for
+// the Adder.
+func (s *Shard) AskForKey(now int64, spec *model.Spec, fx *model.Effects) (waits bool, err error) {
+	spec.OnlyAsks = true
+	return s.addUnique(now, spec, fx)
+}
+
 // BlocksPop reports whether a pause, a limit or ORDERED keeps a pop from the jobs of a queue.
 func (s *Shard) BlocksPop(now int64, name []byte, side model.Side) bool {
 	q := s.Lookup(name)

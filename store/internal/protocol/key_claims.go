@@ -146,6 +146,9 @@ func (s *Shard) addUnique(now int64, spec *model.Spec, fx *model.Effects) (waits
 
 // addClaimed adds a job whose key is free.
 func (s *Shard) addClaimed(now int64, spec *model.Spec, name unique.Name, fx *model.Effects) (waits bool, err error) {
+	if spec.OnlyAsks {
+		return false, nil
+	}
 	until := int64(0)
 	if planted.Is(planted.KeptKey) {
 		spec.For = 120
