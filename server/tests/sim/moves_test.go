@@ -1,11 +1,13 @@
 package sim
 
 import (
+	"math/rand/v2"
 	"testing"
 	"time"
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/disqo/disqo/store"
 	"github.com/disqo/disqo/store/jobid"
 	"github.com/disqo/disqo/store/wire"
 )
@@ -57,4 +59,16 @@ func TestCopyDroppedBeforeTheProducersReply(t *testing.T) {
 	require.Nil(t, s.failure)
 	s.recoverPanics(func() { s.clients.noteAnswered(added) })
 	require.Equal(t, &Failure{Kind: "move keeps copies", Text: "dropped", Job: added.number}, s.failure)
+}
+
+// QPURGE STATE finds a job under its new id, even if a client has last seen the old one.
+func TestStateAfterAMoveWithinTheQueue(t *testing.T) {
+	t.Parallel()
+	s := newSide(Options{Seed: 1}, rand.New(rand.NewPCG(1, 1)), 1)
+	s.startNodes()
+	defer s.endCoroutines()
+	p := s.procs[0]
+	j := &job{id: jobid.ID{1}, formerIDs: p.addJobs("ADDJOB q j 0 DELAY 100"), answered: true, holders: []holder{{p: p}}}
+	require.True(t, s.mayHaveState(j, purgedState{states: []store.State{store.Delayed}}, s.now))
+	require.False(t, s.mayHaveState(j, purgedState{states: []store.State{store.Queued}}, s.now))
 }

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/disqo/disqo/store"
+	"github.com/disqo/disqo/store/jobid"
 )
 
 // QPURGE STATE excuses the loss of a job only if the job may have had that state when the command was given.
@@ -35,7 +36,7 @@ func (c *clients) purgeState(p *proc, queue string, which purgedState, bcast boo
 		}
 		c.writeHistory(j, "node %d runs QPURGE STATE %v, bcast %t", p.num, which.states[0], bcast)
 		c.checkExists(j)
-		seen, known := p.sight(j)
+		seen, known := p.sight(j.id)
 		switch {
 		case known && seen.Own && seen.State == which.states[0] && seen.State != store.Delayed && len(j.formerly) == 0:
 			j.deleted, doomed = true, append(doomed, j)
@@ -96,8 +97,10 @@ func (s *sim) mayHaveState(j *job, which purgedState, until int64) bool {
 	return slices.ContainsFunc(j.holders, func(h holder) bool {
 		switch {
 		case h.p.alive:
-			seen, known := h.p.sight(j)
-			return known && slices.Contains(which.states, seen.State)
+			return slices.ContainsFunc(j.ids(), func(id jobid.ID) bool { // an LMOVE within the queue changes only the id
+				seen, known := h.p.sight(id)
+				return known && slices.Contains(which.states, seen.State)
+			})
 		case waitsForDelay:
 			return slices.Contains(which.states, store.Delayed)
 		}
@@ -106,8 +109,8 @@ func (s *sim) mayHaveState(j *job, which purgedState, until int64) bool {
 }
 
 // sight returns what a running node says about a job.
-func (p *proc) sight(j *job) (seen store.ReplicaStatus, known bool) {
-	known = p.node.Searcher.Replica(&j.id, func(_ *store.Job, s store.ReplicaStatus) { seen = s })
+func (p *proc) sight(id jobid.ID) (seen store.ReplicaStatus, known bool) {
+	known = p.node.Searcher.Replica(&id, func(_ *store.Job, s store.ReplicaStatus) { seen = s })
 	return seen, known
 }
 
