@@ -176,6 +176,20 @@ func TestNoStagesWithAFollowerOfVersion04(t *testing.T) {
 	require.Equal(t, []int{333}, stagesAt(t, c.NextLeader(old), threeSizes))
 }
 
+// A search for jobs that the leader lacks would walk through every backlog in the shard.
+func TestFollowerYieldsAListOfElementsAtOnce(t *testing.T) {
+	t.Parallel()
+	c, leader, followers := nodetest.ElectedCluster(t)
+	name, follower := []byte("q"), followers[0]
+	follower.AddAlone("q")
+	require.Equal(t, 1, follower.Poll(time.Second, true))
+	require.NoError(t, nodetest.Push(leader.Node, "q", 1, 1))
+	c.RunUntil(func() bool { return follower.Shards.Jobs() == 1 })
+	follower.Shards.ApplyUnlogged(follower.Shards.ByQueue(name), func(s *store.Shard, now int64, fx *store.Effects) {
+		require.True(t, s.Yield(now, name, true, fx))
+	})
+}
+
 func TestBusyLinkSlowsGatheringButDoesNotStopIt(t *testing.T) {
 	t.Parallel()
 	c, leader, followers := nodetest.ElectedCluster(t)

@@ -57,7 +57,8 @@ func (q *Queue) EndPassing() { q.list.misplaced = false }
 // until EndSharing.
 func (q *Queue) BeginSharing() bool {
 	l := &q.list
-	if int(q.refs) == q.countsOf().Jobs[model.ClassQueued] { // all are handed over
+	allHandedOver, allOffered := int(q.refs) == q.countsOf().Jobs[model.ClassQueued], q.refs == l.served
+	if allHandedOver || allOffered {
 		l.unshared = false
 	}
 	if !l.unshared || l.sharing {
