@@ -50,7 +50,8 @@ func (s *Shard) Offer(now, pos int64, n int, question *wire.Gather, ids []jobid.
 		s.ResetSharing()
 		s.SetUnoffered(question.Stage.Later)
 	}
-	if !s.HasLists() || !s.Follows(s.View().Leader) || planted.Is(planted.NoGather) {
+	hasNothing := pos == 0 && !s.HasLists() && !s.AnyHasExpiry()
+	if hasNothing || !s.Follows(s.View().Leader) || planted.Is(planted.NoGather) {
 		s.endOffer(question.Stage)
 		s.passesOn = s.Follows(s.View().Leader)
 		return -1, ids

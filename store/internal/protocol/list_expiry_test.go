@@ -64,6 +64,33 @@ func TestExpiryWhileAHolderIsAway(t *testing.T) {
 	}
 }
 
+// A queue of plain jobs can expire too, although its holder has no list to offer.
+func TestMissedPersistOfPlainJobs(t *testing.T) {
+	t.Parallel()
+	m := storetest.NewMesh(t, 2)
+	m.Lead(0)
+	leader, away := m.Nodes[0], m.Nodes[1]
+	id, _ := leader.Add(m.Spec("q", "job", 2, 2, 300))
+	m.Pass(10)
+	leader.Apply(func(s *protocol.Shard) { s.SetExpiry(m.Now, storetest.ListName, m.Now+1000, &leader.Fx) })
+	m.Pass(10)
+	m.Partition([]int{0}, []int{1})
+	leader.S.View().Gathered = nodeset.Set{}
+	away.Apply(func(s *protocol.Shard) { protocol.ChangeExpiry(s, m.Now, s.Lookup(storetest.ListName), 0, &away.Fx) })
+	m.Pass(2000)
+	require.True(t, leader.S.HasExpired())
+	require.False(t, away.S.HasLists())
+
+	m.Heal()
+	away.Apply(func(s *protocol.Shard) { s.Offer(m.Now, 0, 100, &wire.Gather{Step: wire.AskAll, Round: 1}, nil, &away.Fx) })
+	m.Pass(10)
+	m.Lead(0)
+	leader.Apply(func(s *protocol.Shard) { s.TellExpired(m.Now, &leader.Fx) })
+	m.Run(400_000)
+	require.True(t, away.S.Lives(&id))
+	require.Equal(t, 1, leader.S.Len(storetest.ListName)+away.S.Len(storetest.ListName))
+}
+
 // A node that the leader does not know as a holder reports a later change of the time.
 func TestRenewalByAnUnknownHolder(t *testing.T) {
 	t.Parallel()

@@ -268,6 +268,16 @@ func (s *Registry) settleExpiries(fx *model.Effects) {
 // HasExpiry reports whether an expiry time was set or removed since the queue last had no job.
 func (q *Queue) HasExpiry() bool { return q.list.expiry != nil }
 
+// AnyHasExpiry reports whether HasExpiry is true for some queue. That may be one with only plain jobs.
+func (s *Registry) AnyHasExpiry() bool {
+	for q := range s.AllQueues {
+		if q.HasExpiry() {
+			return true
+		}
+	}
+	return false
+}
+
 // ExpiresAt returns when the list expires, in milliseconds; 0: never.
 func (q *Queue) ExpiresAt() int64 { return q.list.expiresAt() }
 
