@@ -16,7 +16,7 @@ func (s *Shard) LockQueue(name []byte) { s.layers.LockQueue(name) }
 // UnlockQueue undoes LockQueue. Serve must follow.
 func (s *Shard) UnlockQueue(name []byte, fx *Effects) { s.layers.UnlockQueue(name, fx) }
 
-// SetOwnerRuns says whether the changes from now on may pop from locked queues.
+// SetOwnerRuns says whether the changes from now on belong to the command that has locked queues.
 func (s *Shard) SetOwnerRuns(runs bool) { s.layers.SetOwnerRuns(runs) }
 
 // SetAllBusy says whether IsBusy is true for every name.
@@ -36,9 +36,6 @@ func (s *Shard) QueuedLoad(name []byte) Load { return s.layers.QueuedLoad(name) 
 
 // Snapshot returns the jobs of some runs, in their order. They must exist.
 func (s *Shard) Snapshot(name []byte, runs ...Run) *Snapshot { return s.layers.Snapshot(name, runs...) }
-
-// KeepValid must be called for a Snapshot if its queue was locked only afterwards.
-func (s *Shard) KeepValid(p *Snapshot) { s.layers.KeepValid(p) }
 
 // Narrow goes on with reducing a Snapshot to the jobs with a body. See [queues.Registry.Narrow].
 func (s *Shard) Narrow(p *Snapshot, body []byte, most, n int) (done bool) {

@@ -62,7 +62,6 @@ func (qs *Queues) removeEqualInSteps(name, body []byte, side store.Side, most in
 	if err := qs.planRemoval(name, deleted); err != nil {
 		return 0, err
 	}
-	qs.shards.ApplyUnlogged(qs.shards.ByQueue(name), func(s *store.Shard, _ int64, _ *store.Effects) { s.KeepValid(jobs) }) // the plan may have locked it
 	return deleted, qs.removeAll(name, jobs)
 }
 

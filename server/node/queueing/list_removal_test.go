@@ -1,6 +1,7 @@
 package queueing_test
 
 import (
+	"errors"
 	"slices"
 	"strconv"
 	"testing"
@@ -163,6 +164,34 @@ func TestLongWorkSparesOtherJobs(t *testing.T) {
 		}
 		require.NoError(t, <-work)
 		require.Equal(t, numbers(15, 25), elements(n, big))
+	})
+}
+
+// A transaction may have read a list before its first step. It must not delete a job that it has not seen, but only its own.
+func TestLaterCommandSparesJobThatReturns(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		n := nodetest.NewNode(t, node.Options{})
+		require.NotSame(t, n.Shards.ByQueue(short), n.Shards.ByQueue(renamed))
+		n.Shards.SetStep(2)
+		mustPush(t, n, big, numbers(0, 20)...)
+		mustPush(t, n, renamed, "moved")
+		id := nodetest.Add(t, n, nodetest.Spec("short", "unseen"))
+		nodetest.Fetch(t, n, 1, "short")
+		mustPush(t, n, short, "seen")
+		work := begin(func() error {
+			return atomically(n, func(qs *queueing.Queues) error {
+				bigErr := deleteBig(qs)
+				_, moveErr := qs.Move(&store.Move{From: renamed, To: short, Side: store.Left, ToSide: store.Right}, func(*store.Job) {}, nil)
+				_, shortErr := qs.DeleteLists([][]byte{short})
+				return errors.Join(bigErr, moveErr, shortErr)
+			}, big, short, renamed)
+		})
+		_, err := nodetest.RunHere(n, wire.OpNack, &id, &shards.AOFPos{})
+		require.NoError(t, err)
+		require.Equal(t, 2, n.Shards.QueueLen(short))
+		require.NoError(t, <-work)
+		require.Equal(t, []string{"unseen"}, elements(n, short))
 	})
 }
 

@@ -205,6 +205,10 @@ func (h *TxLock) apply(ss *Shards, sh, second *Shard, need Reservation, do Chang
 	h.run(ss, sh, second, func(s *store.Shard, now int64, fx *store.Effects) {
 		s.SetOwnerRuns(true)
 		defer s.SetOwnerRuns(false)
+		if second != nil {
+			second.store.SetOwnerRuns(true)
+			defer second.store.SetOwnerRuns(false)
+		}
 		do(s, now, fx)
 	})
 	return nil

@@ -51,9 +51,6 @@ func (s *Registry) unschedule(h uint32, j *table.Slot) {
 func (s *Registry) InsertJob(h uint32, j *table.Slot, q *Queue) {
 	s.Register(h, j)
 	q.refs++
-	if q.locked {
-		s.noteLater(q, h)
-	}
 	s.touched.touch(q.num)
 	s.countKind(q, h, j, 1)
 	if !q.list.unshared {
@@ -141,6 +138,9 @@ func (s *Registry) InsertQueued(now int64, h uint32, j *table.Slot, q *Queue) {
 
 // addToOrder gives a job that has just become queued its place in the queue.
 func (s *Registry) addToOrder(now int64, h uint32, j *table.Slot, q *Queue) {
+	if q.locked {
+		s.noteArrival(q, h)
+	}
 	q.jobs.Load(h)
 	s.noteChange(q, j)
 	q.atime = now

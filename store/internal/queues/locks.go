@@ -12,20 +12,24 @@ import (
 // nobody sees half of its work: they deliver nothing and do not expire, and the server lets commands for them wait.
 //
 // Timers and messages cannot wait, so jobs may still enter and leave a locked queue. Therefore the command does not go by
-// positions. It takes a Snapshot of the jobs that it is about.
+// positions. It takes a Snapshot of the jobs that it is about. A job that enters counts as added after the command, and no Snapshot
+// covers it. Otherwise a transaction that reads a list and deletes it some steps later would lose that job.
 
 // queueLocks has the locks of a shard. A name may be locked although there is no such queue.
 type queueLocks struct {
-	byName  map[string]*Snapshot // with the queue's latest Snapshot, or nil; the map is nil if nothing is locked
-	all     bool                 // commands for the other queues wait, too
-	byOwner bool                 // the current change belongs to a command that has locks
-	movers  []model.Mover        // waiters whose turn has come to move a job to a locked queue
+	byName  map[string]arrivals // nil if nothing is locked
+	all     bool                // commands for the other queues wait, too
+	byOwner bool                // the current change belongs to a command that has locks
+	movers  []model.Mover       // waiters whose turn has come to move a job to a locked queue
 }
+
+// arrivals has the handles of the jobs that have entered a locked queue, except by the command that has locked it. It may be nil.
+type arrivals map[uint32]bool
 
 // LockQueue locks a queue.
 func (s *Registry) LockQueue(name []byte) {
 	if s.locks.byName == nil {
-		s.locks.byName = map[string]*Snapshot{}
+		s.locks.byName = map[string]arrivals{}
 	}
 	s.locks.byName[string(name)] = nil
 	if q := s.Lookup(name); q != nil {
@@ -80,12 +84,11 @@ func (s *Registry) HasBusy(now int64) bool {
 	return s.locks.byName != nil || s.locks.all || s.expiresInSteps(now)
 }
 
-// Snapshot has some jobs that were queued at one moment, in four bytes each. If their queue is locked, it stays valid until the
-// next Snapshot of that queue. Otherwise only its user may change the shard meanwhile.
+// Snapshot has some jobs that were queued at one moment, in four bytes each. If their queue is locked, it stays valid until its
+// user adds to that queue. Otherwise only its user may change the shard meanwhile.
 type Snapshot struct {
 	queue string
 	jobs  []uint32
-	later map[uint32]bool // the queue has got these jobs since, perhaps with the handle of one that has ended
 
 	compared, matches int // see Narrow
 }
@@ -121,39 +124,31 @@ func (s *Registry) Snapshot(name []byte, runs ...Run) *Snapshot {
 			slices.Reverse(p.jobs[first:])
 		}
 	}
-	s.KeepValid(p)
 	return p
-}
-
-// KeepValid must be called for a Snapshot if its queue was locked only afterwards.
-func (s *Registry) KeepValid(p *Snapshot) {
-	if _, locked := s.locks.byName[p.queue]; locked {
-		s.locks.byName[p.queue] = p
-	}
 }
 
 // Len returns how many jobs are left, including those that have left their queue.
 func (p *Snapshot) Len() int { return len(p.jobs) }
 
-// noteLater is called when a locked queue gets a job.
-func (s *Registry) noteLater(q *Queue, h uint32) {
-	p := s.locks.byName[q.name]
-	if p == nil || p.Len() == 0 {
-		return
+// noteArrival is called when a job enters a locked queue. It may have the handle of one that has ended.
+func (s *Registry) noteArrival(q *Queue, h uint32) {
+	switch arrived := s.locks.byName[q.name]; {
+	case s.locks.byOwner:
+		delete(arrived, h)
+	case arrived == nil:
+		s.locks.byName[q.name] = arrivals{h: true}
+	default:
+		arrived[h] = true
 	}
-	if p.later == nil {
-		p.later = map[uint32]bool{}
-	}
-	p.later[h] = true
 }
 
-// isStillQueued reports whether a handle of a Snapshot stands for the same job, and that is in its queue.
+// isStillQueued reports whether a handle of a Snapshot stands for the same job, and that has been in its queue all along.
 func (s *Registry) isStillQueued(p *Snapshot, h uint32) bool {
-	if h >= s.HandleLimit() || !s.InUse(h) || p.later[h] {
+	if h >= s.HandleLimit() || !s.InUse(h) {
 		return false
 	}
 	j := s.Slot(h)
-	return j.State() == table.StateQueued && s.JobQueue(j).name == p.queue
+	return j.State() == table.StateQueued && s.JobQueue(j).name == p.queue && !s.locks.byName[p.queue][h]
 }
 
 // TakeFirst removes the first job from a Snapshot, and returns it; 0 if it has left its queue.
