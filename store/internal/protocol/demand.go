@@ -100,7 +100,8 @@ func (s *Shard) onNeedJobs(now int64, from uint16, m *wire.NeedJobs, fx *model.E
 // Retire, which waits for the answers. After that, its messages are not sent.
 func (s *Shard) canServe(now int64, q *queues.Queue) bool {
 	keepsList := s.UsedAsList(q) && (s.View().Role != model.Leader || s.View().Gathering || q.Limited() || q.IsSet() || q.IsBeingGathered(now))
-	return q.Len() > 0 && q.Pause()&model.PauseOut == 0 && !s.View().Ending && !keepsList && !s.awaitsPurge(q)
+	delivers := q.Pause()&model.PauseOut == 0 && !q.IsLocked()
+	return q.Len() > 0 && delivers && !s.View().Ending && !keepsList && !s.awaitsPurge(q)
 }
 
 // demandKey returns the key of a queue in protocol.demand. A long name has a short one.

@@ -37,6 +37,25 @@ func TestReceiverBecomesHolder(t *testing.T) {
 	require.Equal(t, []string{"", "", ""}, m.States(id), "the job does not come back")
 }
 
+// The consumers of other nodes must not get the jobs that a long command is about to delete.
+func TestLockedQueueGivesNoJobAway(t *testing.T) {
+	t.Parallel()
+	m := storetest.NewMesh(t, 2)
+	owner, name := m.Nodes[0], []byte("q")
+	id, _ := owner.Add(m.Spec("q", "job", 1, 1, 5))
+	owner.Apply(func(s *protocol.Shard) { s.LockQueue(name) })
+	require.Empty(t, m.Nodes[1].Fetch("q", 1))
+	m.Pass(5)
+	require.Equal(t, []string{"queued", ""}, m.States(id))
+
+	owner.Apply(func(s *protocol.Shard) {
+		s.UnlockQueue(name, &owner.Fx)
+		s.Serve(m.Now, name, &owner.Fx)
+	})
+	m.Pass(5)
+	require.Equal(t, []string{"job"}, m.Nodes[1].Fetch("q", 1))
+}
+
 // If an at-most-once job is given away, this node keeps no copy that it could deliver. So the job is never delivered
 // twice.
 func TestGiveAtMostOnceJob(t *testing.T) {

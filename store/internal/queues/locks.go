@@ -49,6 +49,9 @@ func (s *Registry) UnlockQueue(name []byte, fx *model.Effects) {
 	}
 }
 
+// IsLocked reports whether a command changes the queue in steps.
+func (q *Queue) IsLocked() bool { return q.locked }
+
 // DeferMover reports whether the target of a move is locked. Then the waiter gets its turn again after the next UnlockQueue.
 func (s *Registry) DeferMover(target []byte, mover model.Mover) bool {
 	_, locked := s.locks.byName[string(target)]
