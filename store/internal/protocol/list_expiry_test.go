@@ -82,7 +82,9 @@ func TestMissedPersistOfPlainJobs(t *testing.T) {
 	require.False(t, away.S.HasLists())
 
 	m.Heal()
-	away.Apply(func(s *protocol.Shard) { s.Offer(m.Now, 0, 100, &wire.Gather{Step: wire.AskAll, Round: 1}, nil, &away.Fx) })
+	away.Apply(func(s *protocol.Shard) {
+		s.Offer(m.Now, 0, 100, &wire.Gather{Step: wire.AskAll, Round: 1}, nil, &away.Fx)
+	})
 	m.Pass(10)
 	m.Lead(0)
 	leader.Apply(func(s *protocol.Shard) { s.TellExpired(m.Now, &leader.Fx) })
