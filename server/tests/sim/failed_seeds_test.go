@@ -44,7 +44,11 @@ var failedSeeds = []failedGroup{
 	{"LINSERT panicked on a list that its transaction created", Run, []uint64{1798831000000042}},
 	{"each rewrite of large records left the garbage for the next", onlyPart((*sim).fillAndDrain), []uint64{1798831000000009}},
 	{"a second owner took the return of a lease without a connection", Run, []uint64{1798831000000319}},
-	{"a killed node's long command waited again while it was unwound", Run, []uint64{1798844000000013}},
+	{"a killed node's long command waited again while it was unwound", Run, []uint64{
+		1798844000000013, 1798844000000027, 1798844000000048, 1798844000000052, 1798844000000067,
+		1798844000000071, 1798844000000079, 1798844000000082, 1798844000000084, 1798844000000087,
+	}},
+	{"a long command kept its shards after a panic in its last wait", Run, []uint64{1798844000000078}},
 	{"an EXEC was refused for a duplicate whose key was at another node", onlyPart((*sim).compareWithOneNode), []uint64{1798844000000053}},
 	{"the check of QPURGE STATE saw only the old id of a moved job", Run, []uint64{1798844000000099}},
 }
