@@ -1,5 +1,7 @@
 package aof
 
+import "slices"
+
 // Append appends the records buf[:ends[0]], buf[ends[0]:ends[1]] and so on. It uses up a reservation of
 // reserved bytes. If the records are larger, the buffer grows beyond its limit.
 //
@@ -19,6 +21,7 @@ func (l *Log) Append(buf []byte, ends []int, reserved int) Pos {
 		l.unwritten.Add(-int64(reserved))
 		return Pos(pos)
 	}
+	l.buffer = slices.Grow(l.buffer, size) // record by record, a large batch would be copied five times
 	at := 0
 	for _, end := range ends {
 		l.buffer = appendRecord(l.buffer, buf[at:end])

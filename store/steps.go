@@ -3,6 +3,7 @@ package store
 import (
 	"github.com/disqo/disqo/store/internal/protocol"
 	"github.com/disqo/disqo/store/internal/queues"
+	"github.com/disqo/disqo/store/jobid"
 )
 
 // These methods are for commands that change very many elements. See internal/queues/locks.go and steps.go.
@@ -62,6 +63,17 @@ func (s *Shard) BeginStep() { s.layers.BeginStep() }
 
 // EndStep is called after them.
 func (s *Shard) EndStep(now int64) { s.layers.EndStep(now) }
+
+// BeginDeferring is called before changes whose messages are left to a later step. See [queues.Registry.BeginDeferring].
+func (s *Shard) BeginDeferring(now int64, earlier int) { s.layers.BeginDeferring(now, earlier) }
+
+// EndDeferring is called after them. It returns the jobs for TellDeferred.
+func (s *Shard) EndDeferring() []jobid.ID { return s.layers.EndDeferring() }
+
+// TellDeferred tells the other holders of the end of these jobs. It belongs in a step.
+func (s *Shard) TellDeferred(now int64, ids []jobid.ID, fx *Effects) {
+	s.layers.TellDeferred(now, ids, fx)
+}
 
 // MayStep reports whether the other nodes are ready for the next step. See [queues.Registry.MayStep].
 func (s *Shard) MayStep(now int64) bool { return s.layers.MayStep(now) }

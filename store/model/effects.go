@@ -58,6 +58,18 @@ func (j *Journal) Reset() {
 	j.Buf, j.Ends, j.Awaited = j.Buf[:0], j.Ends[:0], false
 }
 
+// Expect makes room for about so many more records and bytes. Appending alone would copy a large journal five times.
+func (j *Journal) Expect(records, bytes int) {
+	j.Buf, j.Ends = withRoom(j.Buf, bytes), withRoom(j.Ends, records)
+}
+
+func withRoom[T any](list []T, more int) []T {
+	if want := len(list) + more; want > cap(list) {
+		return append(make([]T, 0, want+want/2), list...)
+	}
+	return list
+}
+
 // Take moves the records of another journal to the end of this one.
 func (j *Journal) Take(from *Journal) {
 	for _, end := range from.Ends {

@@ -93,6 +93,7 @@ func (qs *Queues) planRename(from, to []byte, moved, replaced store.Load) error 
 	if err == nil {
 		records := store.ElementSize(to, qs.DefaultCopies()) + aof.RecordOverhead + qs.removalSize(from)
 		qs.shards.Plan(jobs+int(replaced.Jobs), bytes+jobs*records)
+		qs.shards.KeepOrderFor(from)
 	}
 	return err
 }

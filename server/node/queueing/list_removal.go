@@ -115,7 +115,7 @@ func (qs *Queues) planRemoval(name []byte, jobs int) error {
 // removeRuns deletes two runs, which may be empty. The first must not lie between the second and its end of the list.
 func (qs *Queues) removeRuns(name []byte, first, second store.Run) error {
 	count := first.Count + second.Count
-	if count > 0 && qs.shards.IsLong() {
+	if count > 0 && qs.shards.IsLarge() {
 		return qs.removeAll(name, qs.snapshot(name, first, second))
 	}
 	return qs.removeAt(name, count, func(i int) (store.Side, int) {

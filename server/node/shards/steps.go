@@ -18,6 +18,7 @@ import (
 type longWork struct {
 	running atomic.Int32 // TxLocks that have locked their queues, and calls of FinishReplacement
 	step    atomic.Int64 // see SetStep
+	batch   atomic.Int64 // see SetBatch
 }
 
 // stepping is the state of a TxLock that may pause.
@@ -28,6 +29,10 @@ type stepping struct {
 	extra       [][]byte // further queues that it has locked; see LockFurther
 	shards      []*Shard // in which it has taken steps
 	unpaused    int      // jobs that it has changed since its last pause
+
+	deferred     []deferredStep // see large.go
+	deferredJobs int
+	inOrder      bool // it defers no more
 }
 
 // longSteps is how many steps' worth of jobs make work long, if the AOF does not need it to be one batch.
@@ -42,7 +47,7 @@ func (ss *Shards) StepJobs() int { return cmp.Or(int(ss.long.step.Load()), store
 // HasLongWork reports whether a command is between its first and its last step.
 func (ss *Shards) HasLongWork() bool { return ss.long.running.Load() != 0 }
 
-// Plan is called before the owner of a TxLock changes some jobs, which takes so many bytes in the AOF. If IsLong is true afterwards,
+// Plan is called before the owner of a TxLock changes some jobs, which takes so many bytes in the AOF. If IsLarge is true afterwards,
 // the owner must use a store.Snapshot and Step.
 func (ss *Shards) Plan(jobs, bytes int) {
 	h, step := ss.txLock, int(ss.long.step.Load())
@@ -51,7 +56,7 @@ func (ss *Shards) Plan(jobs, bytes int) {
 	switch {
 	case p.long:
 	case step != 0:
-		p.long = p.jobs > step
+		p.long = p.jobs > max(step, int(ss.long.batch.Load()))
 	case h.journal == nil && p.jobs > longSteps*store.StepJobs:
 		p.long = true
 	default:
@@ -59,6 +64,8 @@ func (ss *Shards) Plan(jobs, bytes int) {
 	}
 	if p.long {
 		h.lockQueues()
+	} else if h.journal != nil && ss.IsLarge() {
+		h.fx.Journal.Expect(jobs, bytes)
 	}
 }
 
@@ -68,23 +75,43 @@ func (ss *Shards) IsLong() bool { return ss.txLock.steps.long }
 // Step applies a change of so many jobs of the shard from. to may be the same shard. A long TxLock may pause before it.
 func (ss *Shards) Step(from, to *Shard, jobs int, need Reservation, do func(from, to *store.Shard, now int64, fx *store.Effects)) error {
 	h := ss.txLock
-	if !h.steps.long {
+	if !ss.IsLarge() {
 		return ss.ChangeTwo(from, to, need, nil, do)
 	}
-	if h.steps.unpaused >= ss.StepJobs() || h.unlogged() >= StepBytes {
-		if err := h.pause(need, from, (*store.Shard).MayStep); err != nil {
+	if h.steps.long {
+		if err := h.awaitTurn(from, jobs, need); err != nil {
+			return err
+		}
+	}
+	return ss.ChangeTwo(from, to, need, nil, func(source, target *store.Shard, now int64, fx *store.Effects) {
+		if h.steps.long {
+			source.BeginStep()
+			defer source.EndStep(now)
+		} else if !h.steps.inOrder {
+			source.BeginDeferring(now, h.steps.deferredJobs)
+			defer h.steps.endDeferring(from)
+		}
+		h.fx.Journal.Take(&fx.Journal)
+		h.swapJournals(fx) // the change writes its records in place
+		defer h.swapJournals(fx)
+		do(source, target, now, fx)
+	})
+}
+
+func (h *TxLock) swapJournals(fx *store.Effects) { h.fx.Journal, fx.Journal = fx.Journal, h.fx.Journal }
+
+// awaitTurn prepares a step of a long TxLock, and pauses if that is due.
+func (h *TxLock) awaitTurn(sh *Shard, jobs int, need Reservation) error {
+	if h.steps.unpaused >= h.outer.StepJobs() || h.unlogged() >= StepBytes {
+		if err := h.pause(need, sh, (*store.Shard).MayStep); err != nil {
 			return err
 		}
 	}
 	h.steps.unpaused += jobs
-	if !slices.Contains(h.steps.shards, from) {
-		h.steps.shards = append(h.steps.shards, from)
+	if !slices.Contains(h.steps.shards, sh) {
+		h.steps.shards = append(h.steps.shards, sh)
 	}
-	return ss.ChangeTwo(from, to, need, nil, func(from, to *store.Shard, now int64, fx *store.Effects) {
-		from.BeginStep()
-		defer from.EndStep(now)
-		do(from, to, now, fx)
-	})
+	return nil
 }
 
 // StepBytes is the size of the bodies at which a step ends.

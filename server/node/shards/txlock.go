@@ -177,6 +177,9 @@ func emptied[T any](list []T) []T {
 // even after a panic.
 func (h *TxLock) release() {
 	defer h.openGates()
+	if len(h.steps.deferred) > 0 {
+		h.tellDeferred()
+	}
 	for _, sh := range h.steps.shards { // a failover after the answer must not undo the last steps
 		_ = h.pause(Reservation{}, sh, (*store.Shard).StepsConfirmed) // only a reservation can fail
 	}

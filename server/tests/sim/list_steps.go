@@ -26,6 +26,7 @@ func (l *listProbe) probeSteps() {
 	leader := s.checkOneLeader(s.procs, 0)
 	l.check, l.avoid = "one list", nil
 	leader.node.Shards.SetStep(1)
+	leader.node.Shards.SetBatch(int(s.now%2) * 2 * longLength) // in half of the runs, only the messages go in steps
 	l.readDuringSteps(leader)
 	if len(s.procs) > 2 && l.rng.IntN(2) == 0 {
 		l.killDuringSteps(leader)

@@ -128,6 +128,9 @@ func (s *Shard) collect(now int64, h uint32, fx *model.Effects) {
 // collectInTurn tells the holders of an acknowledgement now, or at its turn, so that very many of them do not flood the links.
 // The steps of long work have a pace of their own.
 func (s *Shard) collectInTurn(now int64, h uint32, fx *model.Effects) {
+	if s.DeferToStep(h) {
+		return
+	}
 	if s.AddToStep(h) {
 		s.collect(now, h, fx)
 		return
@@ -137,6 +140,20 @@ func (s *Shard) collectInTurn(now int64, h uint32, fx *model.Effects) {
 		return
 	}
 	s.collect(now, h, fx)
+}
+
+// TellDeferred is the step for the jobs of EndDeferring. It does not repeat what their timers have sent meanwhile.
+func (s *Shard) TellDeferred(now int64, ids []jobid.ID, fx *model.Effects) {
+	for i := range ids {
+		h := s.Handle(&ids[i])
+		if h == 0 || s.Slot(h).State() != table.StateAcked {
+			continue
+		}
+		s.AddToStep(h)
+		if s.Copies(h).Tries() == 0 {
+			s.collect(now, h, fx)
+		}
+	}
 }
 
 // onSetAck is called when a holder says that a job is acknowledged. successor is the job's new id if it was moved.

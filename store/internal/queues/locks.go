@@ -113,16 +113,7 @@ func (s *Registry) Snapshot(name []byte, runs ...Run) *Snapshot {
 		if backwards {
 			skip = q.Len() - r.From - r.Count
 		}
-		p.jobs = slices.Grow(p.jobs, r.Count)
-		for h := range q.jobs.Scan {
-			if len(p.jobs) == first+r.Count {
-				break
-			}
-			skip--
-			if skip < 0 {
-				p.jobs = append(p.jobs, h)
-			}
-		}
+		p.jobs = q.jobs.appendRun(slices.Grow(p.jobs, r.Count), skip, r.Count)
 		if backwards {
 			slices.Reverse(p.jobs[first:])
 		}
@@ -156,6 +147,9 @@ func (s *Registry) isStillQueued(p *Snapshot, h uint32) bool {
 
 // TakeFirst removes the first job from a Snapshot, and returns it; 0 if it has left its queue.
 func (s *Registry) TakeFirst(p *Snapshot) uint32 {
+	if p.Len()%expectedJobs == 0 {
+		s.expectRemovals(s.names[p.queue], p.jobs[:expectedJobs])
+	}
 	h := p.jobs[0]
 	p.jobs = p.jobs[1:]
 	if !s.isStillQueued(p, h) {

@@ -182,6 +182,24 @@ func (o *order) Scan(yield func(uint32) bool) {
 	}
 }
 
+// appendRun appends n jobs from a position on. They must exist.
+func (o *order) appendRun(to []uint32, from, n int) []uint32 {
+	end := from + n
+	if n > 0 && from < o.members {
+		o.set.byScore.Walk(from, 1, func(e ranked.Entry) bool {
+			to, from = append(to, e.Job), from+1
+			return from < end
+		})
+	}
+	for from < end {
+		l, at := o.lineAt(from - o.members)
+		jobs, i := l.Around(at)
+		jobs = jobs[i:min(len(jobs), i+end-from)]
+		to, from = append(to, jobs...), from+len(jobs)
+	}
+	return to
+}
+
 func (o *order) scanLines(yield func(uint32) bool) {
 	more := true
 	each := func(h uint32) bool {

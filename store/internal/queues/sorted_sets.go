@@ -209,6 +209,39 @@ func (set *SortedSet) expectPops() {
 	}
 }
 
+// expectedJobs is how many jobs expectRemovals takes.
+const expectedJobs = 16
+
+// expectRemovals loads what the removal of some jobs from a queue needs into the processor's cache. Each loop needs what the one before
+// has loaded. The handles may be out of date, and q may be nil.
+func (s *Registry) expectRemovals(q *Queue, handles []uint32) {
+	jobs := make([]uint32, 0, expectedJobs)
+	for _, h := range handles {
+		if h < s.HandleLimit() && s.InUse(h) {
+			jobs = append(jobs, h)
+		}
+	}
+	for _, h := range jobs {
+		s.Expect(s.Slot(h).ID())
+	}
+	if q == nil || !q.IsSet() || q.jobs.members <= cachedMembers {
+		return
+	}
+	for _, h := range jobs {
+		s.ExpectMember(h)
+		if body := s.BodyOf(s.Slot(h)); len(body) > 0 {
+			memory.Prefetch(&body[0])
+			memory.Prefetch(&body[len(body)-1])
+		}
+	}
+	for _, h := range jobs {
+		if j := s.Slot(h); j.State() == table.StateQueued {
+			s.ExpectStop(j)
+			q.jobs.set.byMember.Expect(q.jobs.set.memberEntry(h).Key)
+		}
+	}
+}
+
 // SortedSet returns a sorted set, or ErrWrongType.
 func (s *Registry) SortedSet(name []byte) (*SortedSet, error) {
 	if q := s.Lookup(name); q != nil && q.live {

@@ -19,6 +19,9 @@ const (
 	// A holder that delays a step for stepWait is not waited for during the next laggardTime. Both are in milliseconds.
 	stepWait    = 2000
 	laggardTime = 30_000
+
+	// If the steps of a batch are late, the timers tell its deferred jobs: after stepWait, and so many in a millisecond.
+	lateJobsPerMilli = 5
 )
 
 // steps paces all long work of a shard.
@@ -30,6 +33,9 @@ type steps struct {
 
 	laggards      nodeset.Set
 	laggardsUntil int64
+
+	deferred      []jobid.ID
+	deferredUntil int64 // 0 unless BeginDeferring has been called
 }
 
 // BeginStep is called before the changes of a step.
@@ -46,6 +52,27 @@ func (s *Registry) AddToStep(h uint32) bool {
 		s.steps.last[s.steps.oldest] = *s.Slot(h).ID()
 	}
 	return s.steps.running
+}
+
+// BeginDeferring is called before changes whose holders are told by a later step. So many jobs of the command wait for that already.
+func (s *Registry) BeginDeferring(now int64, earlier int) {
+	s.steps.deferredUntil = now + stepWait + int64(earlier/lateJobsPerMilli)
+}
+
+// EndDeferring is called after them. It returns the jobs for that step.
+func (s *Registry) EndDeferring() (jobs []jobid.ID) {
+	jobs, s.steps.deferred, s.steps.deferredUntil = s.steps.deferred, nil, 0
+	return jobs
+}
+
+// DeferToStep reports whether the holders of an acknowledged job are told by a later step, and notes the job if so.
+func (s *Registry) DeferToStep(h uint32) bool {
+	if s.steps.deferredUntil == 0 {
+		return false
+	}
+	s.steps.deferred = append(s.steps.deferred, *s.Slot(h).ID())
+	s.Reschedule(h, func() { s.Copies(h).Schedule(s.steps.deferredUntil) })
+	return true
 }
 
 // MayStep reports whether the other nodes are ready for the next step. That is so at the latest stepWait after the previous one.

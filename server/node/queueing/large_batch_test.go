@@ -1,0 +1,83 @@
+package queueing_test
+
+import (
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/disqo/disqo/server/node/nodetest"
+	"github.com/disqo/disqo/server/node/queueing"
+	"github.com/disqo/disqo/store"
+	"github.com/disqo/disqo/store/nodeset"
+)
+
+// A large batch is complete at the leader before its first pause. Its messages keep pace with the holders, and the reply waits for them.
+func TestLargeBatchTellsHoldersInSteps(t *testing.T) {
+	t.Parallel()
+	const length, step = 100, 2
+	for name, test := range map[string]struct {
+		do    func(*queueing.Queues) error
+		moved []string
+	}{"delete": {deleteBig, nil}, "rename": {renameBig, numbers(0, length)}} {
+		t.Run(name, func(t *testing.T) {
+			c, leader, followers := nodetest.WaitingCluster(t)
+			leader.Shards.SetStep(step)
+			leader.Shards.SetBatch(length)
+			mustPush(t, leader.Node, big, numbers(0, length)...)
+			c.Run(time.Second)
+			var jobs []store.Job
+			leader.Queues.List(big, store.Left, 0, length, func(j *store.Job) bool {
+				jobs = append(jobs, *j)
+				return true
+			})
+			untold := func() (n int) {
+				followers[1].Shards.ByQueue(big).Read(func(s *store.Shard) {
+					for i := range jobs {
+						if j, ok := s.Get(&jobs[i].ID); ok && j.State != store.Acked {
+							n++
+						}
+					}
+				})
+				return n
+			}
+
+			silent, began := followers[0], c.Now
+			receive := silent.Receive
+			var unread []func()
+			silent.Receive = func(from nodeset.ID, session uint64, typ byte, payloads ...[]byte) {
+				unread = append(unread, func() { receive(from, session, typ, payloads...) })
+			}
+			c.OnWait = func() {
+				require.Zero(t, leader.Shards.QueueLen(big))
+				require.Equal(t, len(test.moved), leader.Shards.QueueLen(renamed))
+				if c.Now < began+300 {
+					require.GreaterOrEqual(t, untold(), length-4*step)
+				} else {
+					silent.Receive, c.Wire, unread = receive, append(unread, c.Wire...), nil
+				}
+			}
+			require.NoError(t, atomically(leader.Node, test.do, big, renamed))
+			require.Zero(t, untold())
+			require.False(t, leader.Shards.HasLongWork())
+
+			c.Run(10 * time.Second)
+			require.Equal(t, test.moved, elements(leader.Node, renamed))
+			for _, m := range c.Nodes {
+				require.Equal(t, len(test.moved), m.Shards.Jobs())
+				require.NoError(t, m.Shards.Verify(true))
+			}
+		})
+	}
+}
+
+func TestRenameIsNotOvertakenByItsTransaction(t *testing.T) {
+	t.Parallel()
+	c, leader, _ := nodetest.WaitingCluster(t)
+	leader.Shards.SetStep(2)
+	leader.Shards.SetBatch(100)
+	mustPush(t, leader.Node, big, numbers(0, 100)...)
+	c.Run(time.Second)
+	c.OnWait = func() { require.Fail(t, "the messages were deferred") }
+	require.NoError(t, atomically(leader.Node, renameBig, big, renamed, big))
+}
