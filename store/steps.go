@@ -48,7 +48,13 @@ func (s *Shard) Measure(p *Snapshot, n, maxBytes int) (jobs, bytes int) {
 	return s.layers.Measure(p, n, maxBytes)
 }
 
-// RemoveNext deletes the next n jobs of a Snapshot.
+// SweepJobs is how many jobs RemoveNext should get after PrepareSweep.
+const SweepJobs = queues.SweepJobs
+
+// PrepareSweep reports whether a Snapshot is deleted faster in large parts, and reorders it if so.
+func (s *Shard) PrepareSweep(p *Snapshot) bool { return s.layers.PrepareSweep(p) }
+
+// RemoveNext deletes up to n of the next jobs of a Snapshot.
 func (s *Shard) RemoveNext(now int64, p *Snapshot, n int, fx *Effects) {
 	s.layers.RemoveNext(now, p, n, fx)
 }

@@ -1,15 +1,21 @@
 package queueing_test
 
 import (
+	"slices"
 	"testing"
 	"time"
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/disqo/disqo/aof"
+	"github.com/disqo/disqo/aof/memfs"
 	"github.com/disqo/disqo/server/node/nodetest"
+	"github.com/disqo/disqo/server/node/persistence"
 	"github.com/disqo/disqo/server/node/queueing"
+	"github.com/disqo/disqo/server/node/shards"
 	"github.com/disqo/disqo/store"
 	"github.com/disqo/disqo/store/nodeset"
+	"github.com/disqo/disqo/store/wire"
 )
 
 // A large batch is complete at the leader before its first pause. Its messages keep pace with the holders, and the reply waits for them.
@@ -80,4 +86,33 @@ func TestRenameIsNotOvertakenByItsTransaction(t *testing.T) {
 	c.Run(time.Second)
 	c.OnWait = func() { require.Fail(t, "the messages were deferred") }
 	require.NoError(t, atomically(leader.Node, renameBig, big, renamed, big))
+}
+
+// A batch that deletes most of a sorted set takes the members out of its indexes in one pass.
+func TestSweepOfSortedSet(t *testing.T) {
+	t.Parallel()
+	const length = 17_000
+	names := numbers(0, length)
+	for _, run := range []store.Run{{Count: length}, {From: 100, Count: length - 300}} {
+		n, _ := nodetest.OpenNode(t, memfs.New(), persistence.Options{Policy: aof.No})
+		p := &queueing.Push{Spec: store.Spec{Queue: big, Side: store.Tail, Retry: 300, Sync: 1, Attributes: &wire.Attributes{Priority: wire.DefaultPriority}}}
+		var members []store.Member
+		for i := range length {
+			rank := i * 7919 % length
+			p.Bodies = append(p.Bodies, []byte(names[rank]))
+			members = append(members, store.Member{Name: p.Bodies[i], Score: float64(rank)})
+		}
+		_, err := n.Queues.AddMembers(p, members, store.Scoring{}, &shards.AOFPos{})
+		require.NoError(t, err)
+		require.NoError(t, atomically(n, func(qs *queueing.Queues) error { return qs.RemoveRanks(big, run.From, run.Count) }, big))
+		require.NoError(t, n.Shards.Verify(true))
+		require.NoError(t, n.Shards.ReadSet(big, func(set *store.SortedSet) {
+			require.Equal(t, length-run.Count, set.Len())
+			for want, name := range slices.Concat(names[:run.From], names[run.From+run.Count:]) {
+				rank, ok := set.Rank([]byte(name))
+				require.True(t, ok)
+				require.Equal(t, want, rank)
+			}
+		}))
+	}
 }

@@ -143,9 +143,14 @@ func (qs *Queues) removeAt(name []byte, count int, position func(i int) (store.S
 
 // removeAll deletes the jobs of a snapshot.
 func (qs *Queues) removeAll(name []byte, jobs *store.Snapshot) (err error) {
-	sh := qs.shards.ByQueue(name)
+	sh, step := qs.shards.ByQueue(name), qs.shards.StepJobs()
+	sh.Read(func(s *store.Shard) {
+		if !qs.shards.IsLong() && s.PrepareSweep(jobs) {
+			step = store.SweepJobs
+		}
+	})
 	for jobs.Len() > 0 && err == nil {
-		n := min(jobs.Len(), qs.shards.StepJobs())
+		n := min(jobs.Len(), step)
 		err = qs.shards.Step(sh, sh, n, shards.Reservation{Bytes: n * qs.removalSize(name), Class: aof.Urgent},
 			func(s, _ *store.Shard, now int64, fx *store.Effects) { s.RemoveNext(now, jobs, n, fx) })
 	}

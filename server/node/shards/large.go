@@ -39,7 +39,7 @@ func (ss *Shards) KeepOrderFor(queue []byte) {
 
 // endDeferring keeps the jobs that have ended since BeginDeferring. The shard's lock is held.
 func (p *stepping) endDeferring(sh *Shard) {
-	if jobs := sh.store.EndDeferring(); len(jobs) > 0 {
+	for jobs := range slices.Chunk(sh.store.EndDeferring(), store.StepJobs) {
 		p.deferred, p.deferredJobs = append(p.deferred, deferredStep{sh, jobs}), p.deferredJobs+len(jobs)
 	}
 }

@@ -67,9 +67,15 @@ func (s *Shard) Remove(now int64, name []byte, side model.Side, at, total int, f
 	s.removeJob(now, q, q.At(side, at), total, fx)
 }
 
-// RemoveNext deletes the next n jobs of a Snapshot.
+// removalBytes is the size of the records at which RemoveNext stops early. With KEEP, they have the bodies.
+const removalBytes = 8 << 20
+
+// RemoveNext deletes up to n of the next jobs of a Snapshot.
 func (s *Shard) RemoveNext(now int64, p *queues.Snapshot, n int, fx *model.Effects) {
-	for range n {
+	if set := s.BeginSweep(p, n); set != nil {
+		defer set.EndSweep()
+	}
+	for full := len(fx.Journal.Buf) + removalBytes; n > 0 && len(fx.Journal.Buf) < full; n-- {
 		if h := s.TakeFirst(p); h != 0 {
 			s.purgeJob(now, h, s.JobQueue(s.Slot(h)), model.Purgeable, fx)
 		}

@@ -23,6 +23,7 @@ type SortedSet struct {
 	byMember ranked.Tree // first by its hash
 	queued   int         // members, also superseded ones
 	sought   []byte      // the member of the entry without a job
+	swept    handleSet   // deleted members that are still in the indexes; nil outside a sweep
 }
 
 // setCost is what Used counts for an empty SortedSet, in bytes.
@@ -140,6 +141,11 @@ func (o *order) deleteMember(h uint32) bool {
 	if set.queued == 0 && o.Len() > 1 {
 		o.s.revealJobs(o.s.queues[o.s.Slot(h).Queue()])
 	}
+	if set.swept != nil {
+		set.swept.add(h)
+		o.members--
+		return true
+	}
 	e, found := set.byScore.Delete(set.scoreEntry(h))
 	if e.Job == h {
 		set.byMember.Delete(byHash(e))
@@ -224,7 +230,7 @@ func (s *Registry) expectRemovals(q *Queue, handles []uint32) {
 	for _, h := range jobs {
 		s.Expect(s.Slot(h).ID())
 	}
-	if q == nil || !q.IsSet() || q.jobs.members <= cachedMembers {
+	if q == nil || !q.IsSet() || q.jobs.members <= cachedMembers || q.jobs.set.swept != nil {
 		return
 	}
 	for _, h := range jobs {

@@ -71,7 +71,8 @@ func (s *Registry) DeferToStep(h uint32) bool {
 		return false
 	}
 	s.steps.deferred = append(s.steps.deferred, *s.Slot(h).ID())
-	s.Reschedule(h, func() { s.Copies(h).Schedule(s.steps.deferredUntil) })
+	at := s.steps.deferredUntil + int64(len(s.steps.deferred)/lateJobsPerMilli)
+	s.Reschedule(h, func() { s.Copies(h).Schedule(at) })
 	return true
 }
 

@@ -165,6 +165,32 @@ func (t *Tree) delete(n *node, e Entry, isFirst bool) (old Entry, found bool) {
 	return old, found
 }
 
+// DeleteFunc removes the entries for which del is true. It visits all entries, and compares none.
+func (t *Tree) DeleteFunc(del func(Entry) bool) {
+	t.root.deleteFunc(del)
+	for len(t.root.children) == 1 {
+		t.root = t.root.children[0]
+	}
+	if t.Len() == 0 {
+		t.root = node{}
+	}
+}
+
+func (n *node) deleteFunc(del func(Entry) bool) {
+	if n.children == nil {
+		n.entries = slices.DeleteFunc(n.entries, del)
+		n.size = len(n.entries)
+		return
+	}
+	for i := range n.children {
+		n.children[i].deleteFunc(del)
+	}
+	for i := len(n.children) - 1; i >= 0; i-- {
+		n.mend(i)
+	}
+	n.size = n.sizeBefore(len(n.children))
+}
+
 // split makes two nodes of a full child.
 func (n *node) split(i int) {
 	right := n.children[i].cutHalf()

@@ -77,3 +77,28 @@ func TestRankTakesFewComparisons(t *testing.T) {
 	require.Equal(t, 12345, tree.Rank(Entry{Job: 12345}))
 	require.LessOrEqual(t, comparisons, 20)
 }
+
+func TestDeleteFunc(t *testing.T) {
+	t.Parallel()
+	for name, del := range map[string]func(Entry) bool{
+		"none":       func(Entry) bool { return false },
+		"all":        func(Entry) bool { return true },
+		"half":       func(e Entry) bool { return e.Job%2 == 0 },
+		"nearly all": func(e Entry) bool { return e.Job%1000 != 0 },
+		"a range":    func(e Entry) bool { return e.Key > 10 && e.Key < 9000 },
+	} {
+		tree := New(cmp.Compare[uint32])
+		for job := range uint32(10_000) {
+			tree.Set(Entry{Key: float64(job * 7919 % 10_000), Job: job})
+		}
+		all := walk(&tree, 0, 1)
+		tree.DeleteFunc(del)
+		require.True(t, slices.Equal(slices.DeleteFunc(slices.Clone(all), del), walk(&tree, 0, 1)), name)
+		for _, e := range all {
+			_, replaced := tree.Set(e)
+			require.Equal(t, !del(e), replaced, name)
+		}
+		require.True(t, slices.Equal(all, walk(&tree, 0, 1)), name)
+		verify(t, &tree.root)
+	}
+}
