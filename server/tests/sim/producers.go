@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/disqo/disqo/server/node/peers"
 	"github.com/disqo/disqo/store"
 	"github.com/disqo/disqo/store/jobid"
 )
@@ -113,7 +114,7 @@ func (c *clients) checkAdded(p *proc, j *job, reply string) {
 	case j.spec == nil:
 		s.fail("lost", j, "node %d replies %s for %v, which no node has added", p.num, reply, j)
 	default:
-		if j.spec.Side != 0 && (j.droppedAt >= j.added || s.cutOff(j.holders[0].p, anyFault|leaving|restarting, j.added)) { // the push succeeds if no node takes a copy
+		if j.spec.Side != 0 && (j.droppedAt >= j.added || !s.hasPeerForCopy(j.holders[0].p, j.added)) { // the push succeeds if no node takes a copy
 			j.sync = 1
 		}
 		c.noteAnswered(j)
@@ -161,6 +162,14 @@ func (c *clients) checkCopies(j *job) {
 }
 
 const copyLost excuse = "copy lost"
+
+// hasPeerForCopy reports whether a node has a peer with memory for a copy, and no fault has stood between them since a time.
+func (s *sim) hasPeerForCopy(p *proc, since int64) bool {
+	return slices.ContainsFunc(s.procs, func(o *proc) bool {
+		full := o.alive && peers.MemoryLevel(o.node.Shards.Used(), o.maxMemory) > 0
+		return o != p && !full && s.faultAmong([]*proc{p, o}, anyFault|leaving|restarting, since) == ""
+	})
+}
 
 // cutOff reports whether faults of some kinds have stood between a node and each other one since a time.
 func (s *sim) cutOff(p *proc, kinds fault, since int64) bool {
