@@ -45,6 +45,10 @@ func (s *Shard) MayHaveJobsInTransit(now int64, name []byte) bool {
 	return s.layers.MayHaveJobsInTransit(now, name)
 }
 
+// IsRebalancing reports whether the first jobs of a queue may be on their way to another node.
+// See [protocol.Shard.IsRebalancing].
+func (s *Shard) IsRebalancing(now int64, name []byte) bool { return s.layers.IsRebalancing(now, name) }
+
 // Offers returns the first jobs of a queue that can be pulled, up to n.
 func (s *Shard) Offers(now int64, name []byte, n int) []Offer { return s.layers.Offers(now, name, n) }
 

@@ -106,9 +106,10 @@ func (p *pull) round() pullResult {
 	if len(p.turns) == 0 {
 		return pulledNothing
 	}
-	offers, senders := p.collectOffers()
+	offers, senders, rebalancing := p.collectOffers()
 	orders, chosen := p.choose(offers)
-	if chosen < p.count && len(senders) > 0 && !p.flushed {
+	mayMissJobs := chosen < p.count || rebalancing
+	if mayMissJobs && len(senders) > 0 && !p.flushed {
 		p.flush(senders)
 		p.flushed = true
 		return pulledTooFew
@@ -148,7 +149,8 @@ func compareOffers(a, b store.Offer) int {
 }
 
 // collectOffers returns the next jobs of each queue in the order of delivery, and the nodes from which further ones may be on their way.
-func (p *pull) collectOffers() (offers map[string][]offer, senders []string) {
+// rebalancing says that those may come before the offered ones.
+func (p *pull) collectOffers() (offers map[string][]offer, senders []string, rebalancing bool) {
 	names := slices.Sorted(maps.Keys(placesOf(p.turns)))
 	args := [][]byte{message.AppendNumbers(nil, uint64(p.count)+uint64(p.spare))}
 	for _, name := range names {
@@ -167,6 +169,7 @@ func (p *pull) collectOffers() (offers map[string][]offer, senders []string) {
 		if f.Flag() {
 			senders = append(senders, a.Node)
 		}
+		rebalancing = f.Flag() || rebalancing
 	}
 	isElsewhere := func(o offer) bool { return o.node != p.nodes[0] }
 	for _, name := range names {
@@ -175,7 +178,7 @@ func (p *pull) collectOffers() (offers map[string][]offer, senders []string) {
 		}
 		slices.SortStableFunc(offers[name], func(a, b offer) int { return compareOffers(a.Offer, b.Offer) })
 	}
-	return offers, senders
+	return offers, senders, rebalancing
 }
 
 // choose takes jobs from the queues in turn, and removes the others from offers. It returns the arguments of GivePart for each peer that
@@ -212,7 +215,7 @@ func (p *pull) choose(offers map[string][]offer) (orders map[string][][]byte, ch
 }
 
 // OfferJobs is the part "offer-jobs count queue [queue ...]". Its reply is a series of numbers. For each queue, it has how many jobs
-// follow, and their priorities and places. The last number says whether jobs may be in transit.
+// follow, and their priorities and places. The last two numbers say whether jobs may be in transit, and whether the upkeep moves them.
 func OfferJobs(s *Session, args [][]byte) {
 	queues, left := args[2:], maxOffers
 	var data []byte
@@ -224,7 +227,9 @@ func OfferJobs(s *Session, args [][]byte) {
 			data = message.AppendNumbers(data, uint64(o.Priority), uint64(o.Place))
 		}
 	}
-	s.Reply.Bulk(message.AppendNumbers(data, message.NumberOf(slices.ContainsFunc(queues, s.Node.Queues.InTransit))))
+	inTransit := slices.ContainsFunc(queues, s.Node.Queues.InTransit)
+	rebalancing := inTransit && slices.ContainsFunc(queues, s.Node.Queues.IsRebalancing)
+	s.Reply.Bulk(message.AppendNumbers(data, message.NumberOf(inTransit), message.NumberOf(rebalancing)))
 }
 
 // GiveJobs is the part "give-jobs node queue count [queue count ...]".

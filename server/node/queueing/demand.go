@@ -74,6 +74,12 @@ func (qs *Queues) InTransit(name []byte) (may bool) {
 	return may
 }
 
+// IsRebalancing is InTransit for the jobs that the upkeep moves, which are the first of their queue.
+func (qs *Queues) IsRebalancing(name []byte) (is bool) {
+	qs.shards.ByQueue(name).Read(func(s *store.Shard) { is = s.IsRebalancing(qs.clock.Now(), name) })
+	return is
+}
+
 // BeginPull prepares a queue for the jobs that this node is about to pull, and reports whether it takes any.
 func (qs *Queues) BeginPull(name []byte) (takes bool) {
 	qs.shards.ApplyUnlogged(qs.shards.ByQueue(name), func(s *store.Shard, now int64, _ *store.Effects) { takes = s.BeginPull(now, name) })

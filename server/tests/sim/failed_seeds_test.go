@@ -52,6 +52,7 @@ var failedSeeds = []failedGroup{
 	{"an EXEC was refused for a duplicate whose key was at another node", onlyPart((*sim).compareWithOneNode), []uint64{1798844000000053}},
 	{"the check of QPURGE STATE saw only the old id of a moved job", Run, []uint64{1798844000000099}},
 	{"the check of a push expected a copy at a full node", Run, []uint64{1798844000000223}},
+	{"a pull missed the oldest job, which NEEDEARLIER was moving", onlyPart((*sim).compareProduction), []uint64{1798844000000368}},
 }
 
 func TestFailedSeeds(t *testing.T) {

@@ -54,7 +54,11 @@ func (s *Shard) endRequest(now int64, q *queues.Queue, fx *model.Effects) {
 func (s *Shard) offerUnfetched(now int64, q *queues.Queue, fx *model.Effects) {
 	q.EndReservation()
 	if len(s.demand) > 0 && q.HasQueuedJobs() && !q.HasIdleConsumer(now) {
+		had := q.Len()
 		s.serveDemand(now, q, fx)
+		if q.Len() < had {
+			s.fairness.rebalancedAt = now
+		}
 	}
 }
 

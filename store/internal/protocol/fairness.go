@@ -27,7 +27,13 @@ const (
 
 // fairness is the state of a shard for the order across nodes.
 type fairness struct {
-	requests []earlierRequest // of other nodes, for which this one has jobs
+	requests     []earlierRequest // of other nodes, for which this one has jobs
+	rebalancedAt int64            // when GiveEarlier or offerUnfetched last gave a job away
+}
+
+// IsRebalancing reports whether the first jobs of a queue may be on their way to another node, although no command has just asked for them.
+func (s *Shard) IsRebalancing(now int64, name []byte) bool {
+	return now < s.fairness.rebalancedAt+queues.TransitTime && s.MayHaveJobsInTransit(now, name)
 }
 
 // HasFairnessWork reports whether RequestEarlier or GiveEarlier has something to do.
@@ -99,6 +105,7 @@ func (s *Shard) GiveEarlier(now int64, hasRoom func(node uint16) bool, fx *model
 			f.requests = append(f.requests, r)
 		}
 		if given > 0 {
+			f.rebalancedAt = now
 			return len(f.requests) > 0
 		}
 	}

@@ -26,6 +26,25 @@ func TestGiverKnowsThatJobIsInTransit(t *testing.T) {
 	}
 }
 
+// A pull waits for the jobs that NEEDEARLIER moves, but not for those of earlier pulls.
+func TestGiverKnowsThatItRebalances(t *testing.T) {
+	t.Parallel()
+	m := storetest.NewMesh(t, 2)
+	n, name := m.Nodes[0], []byte("q")
+	n.Add(m.Spec("q", "a", 1, 1, 300))
+	n.Add(m.Spec("q", "b", 1, 1, 300))
+	m.Pass(2000)
+	n.Apply(func(s *protocol.Shard) {
+		require.Equal(t, 1, s.Give(m.Now, name, n.NumberOf(1), 1, &n.Fx))
+		require.False(t, s.IsRebalancing(m.Now, name))
+		protocol.OnNeedEarlier(s, m.Now, n.NumberOf(1), &wire.NeedEarlier{Queue: name, Priority: 1 << 20, Created: m.Now, Count: 1})
+		s.GiveEarlier(m.Now, func(uint16) bool { return true }, &n.Fx)
+	})
+	require.True(t, n.S.IsRebalancing(m.Now, name))
+	require.False(t, n.S.IsRebalancing(m.Now, []byte("other")))
+	require.False(t, n.S.IsRebalancing(m.Now+queues.TransitTime, name))
+}
+
 func TestEarlierJobStaysForPurge(t *testing.T) {
 	t.Parallel()
 	m := storetest.NewMesh(t, 2)
