@@ -31,7 +31,7 @@ func (s *Shard) SendWanted(now int64, ids []jobid.ID, fx *Effects) (done int) {
 }
 
 // Claim queues the elements of which the leader only holds a copy. See [protocol.Shard.Claim].
-func (s *Shard) Claim(now, pos int64, n int, stage wire.Stage, fx *Effects) (next int64) {
+func (s *Shard) Claim(now, pos int64, n int, stage wire.Stage, fx *Effects) (next int64, missing int) {
 	return s.layers.Claim(now, pos, n, stage, fx)
 }
 

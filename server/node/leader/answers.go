@@ -43,6 +43,21 @@ type task struct {
 	unsent   []string // the rest of the answer to a key listing
 }
 
+func (t *task) isOffer() bool {
+	step := t.question.Step
+	return step == wire.AskAll || step == wire.AskMisplaced || step == wire.AskAgain
+}
+
+// latestOffer returns the last task that offers elements, or nil. The leader has given up the rounds of earlier ones.
+func latestOffer(tasks []*task) *task {
+	for _, t := range slices.Backward(tasks) {
+		if t.isOffer() {
+			return t
+		}
+	}
+	return nil
+}
+
 // mayAsk reports whether a node may ask this one.
 func (l *Leader) mayAsk(from uint16) bool {
 	v := l.peers.View()
@@ -116,8 +131,10 @@ func (l *Leader) answerStep() (worked, waits bool) {
 	tasks := a.tasks
 	a.tasks = nil
 	a.mu.Unlock()
+	latest := latestOffer(tasks)
 	tasks = slices.DeleteFunc(tasks, func(t *task) bool {
-		if t.epoch != l.Epoch() {
+		replaced := t.isOffer() && t != latest
+		if t.epoch != l.Epoch() || replaced {
 			return true
 		}
 		done, went := l.taskStep(t, passes, sends)

@@ -58,6 +58,8 @@ type pass struct {
 	pos    int64
 	sentAt int64 // when claiming last sent messages, ms
 
+	missing missingJobs
+
 	stage   wire.Stage
 	later   []wire.Stage
 	present nodeset.Set // followers that have answered in all stages that are over
@@ -134,7 +136,7 @@ func (g *gatherer) review(now int64, t term, serving bool, members []*member, v 
 		inTime := v.Responsive().Has(m.Number) || !serving && m.Up && !m.Stale
 		answers := follows && inTime
 		if answers && !m.answers {
-			g.again, g.firstRound = true, g.lastRound+1
+			g.again, g.firstRound, work = true, g.lastRound+1, true
 		}
 		m.follows, m.answers = follows, answers
 		if answers {
@@ -158,7 +160,8 @@ func (g *gatherer) review(now int64, t term, serving bool, members []*member, v 
 		v.Gathered = nodeset.Set{}
 	}
 	v.FirstRound, v.Gathering, v.GatheredRules = g.firstRound, g.pass != nil, g.rulesGathered
-	work = g.again && g.pass == nil
+	mustBegin := g.again && g.pass == nil
+	work = work || mustBegin
 	for _, r := range g.rounds {
 		work = work || r.isIdle()
 	}
@@ -173,6 +176,14 @@ func (g *gatherer) leaveOut(node uint16) {
 	if g.pass != nil {
 		g.pass.asked = g.pass.asked.Without(node)
 	}
+}
+
+// giveUpPass ends a pass early, so that the next one includes a new follower.
+func (g *gatherer) giveUpPass() {
+	if r := g.pass.round; r != nil {
+		r.failed = true
+	}
+	g.pass, g.again, g.givenUp = nil, true, g.givenUp+1
 }
 
 // IsGathering reports whether the node leads and collects elements. Meanwhile it hands no job of a list over.
@@ -220,6 +231,9 @@ func (l *Leader) pausesForClients(nodes nodeset.Set, lastStep int64) bool {
 func (l *Leader) gatherStep() bool {
 	g := &l.gather
 	l.mu.Lock()
+	if g.pass != nil && l.delaysNewcomer(g.pass) {
+		g.giveUpPass()
+	}
 	ps := g.pass
 	hasWaited := l.serving || !g.expected
 	begin := ps == nil && g.again && l.Leads() && hasWaited
@@ -305,7 +319,7 @@ func (l *Leader) nextRound(ps *pass) {
 	ps.wanted = false
 	if ps.step == 0 {
 		if !g.answering.In(ps.asked) && g.givenUp < gatherTries { // a new follower may have delivered what this pass would queue
-			g.pass, g.again, g.givenUp = nil, true, g.givenUp+1
+			g.giveUpPass()
 		}
 		return
 	}
@@ -391,11 +405,20 @@ func (l *Leader) NoteFlush() {
 	l.gather.retryAt = l.clock.Now() + gatherRetry
 }
 
-// claimStep queues some elements, and ends the stage after the last. It reports false if it must wait for a link, or for space in the AOF.
+// claimStep queues some elements, and ends the stage after the last. It reports false if it must wait for a link, for missing jobs, or for
+// space in the AOF.
 func (l *Leader) claimStep(ps *pass) bool {
+	now := l.clock.Now()
 	if ps.shard == len(l.shards.All()) {
-		l.endStage(ps)
-		return true
+		if !ps.missing.endWalk(now, ps.stage) {
+			l.endStage(ps)
+			return true
+		}
+		ps.shard = 0
+	}
+	if now < ps.missing.walkAt {
+		l.due.CompareAndSwap(clock.Never, now+workPoll)
+		return false
 	}
 	if v := l.peers.View(); v.Role == store.Leader && l.pausesForClients(v.Responsive(), ps.sentAt) {
 		l.due.CompareAndSwap(clock.Never, l.clock.Now()+workPoll)
@@ -403,7 +426,8 @@ func (l *Leader) claimStep(ps *pass) bool {
 	}
 	return l.shards.Apply(l.shards.All()[ps.shard], shards.ForJobs(gatherBatch), &shards.AOFPos{}, func(s *store.Shard, now int64, fx *store.Effects) {
 		if ps.pos >= 0 {
-			ps.pos = s.Claim(now, ps.pos, gatherBatch, ps.stage, fx)
+			next, missing := s.Claim(now, ps.pos, gatherBatch, ps.stage, fx)
+			ps.pos, ps.missing.count = next, ps.missing.count+missing
 		} else if !s.ServeLists(now, gatherBatch, fx) {
 			ps.shard, ps.pos = ps.shard+1, 0
 		}

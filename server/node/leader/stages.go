@@ -119,6 +119,18 @@ func setOf(sizes []wire.QueueSize) wire.QueueSet {
 func (ps *pass) beginStage(stages []wire.Stage) {
 	ps.stage, ps.later = stages[0], stages[1:]
 	ps.round, ps.tries, ps.shard, ps.pos = nil, 0, 0, 0
+	ps.missing = missingJobs{}
+}
+
+// delaysNewcomer reports whether a follower has come too late for the first stage, and a new pass would serve it the small queues sooner.
+// That is not so while the leader fetches copies, because those would go first. The caller holds Leader.mu.
+func (l *Leader) delaysNewcomer(ps *pass) bool {
+	fetches := ps.wanted || ps.step == wire.AskCopies || ps.step == wire.AskAgain
+	if ps.stage.IsFirst() || fetches || l.gather.givenUp >= gatherTries {
+		return false
+	}
+	hasStages, _ := l.needsStages()
+	return hasStages && slices.ContainsFunc(l.members, func(m *member) bool { return m.answers && !m.served })
 }
 
 // stillDeferred returns what a node waits for after the present stage. It never waits again for a queue that it was served before.

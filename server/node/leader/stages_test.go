@@ -200,3 +200,21 @@ func TestBusyLinkSlowsGatheringButDoesNotStopIt(t *testing.T) {
 	c.Run(50 * time.Millisecond)
 	require.False(t, leader.Leader.PausesForFollowers(lastStep))
 }
+
+func TestFollowerThatComesInALaterStageIsServedSmallLists(t *testing.T) {
+	t.Parallel()
+	c, old := clusterWith(t, 3, threeSizes)
+	late := c.Nodes[slices.IndexFunc(c.Nodes, func(m *nodetest.Node) bool { return m != old })]
+	kill(late)
+	c.Run(10 * time.Second)
+	resign(old)
+	next := c.NextLeader(old)
+	next.Unread = 1 << 20 // the second stage does not end
+	c.Run(time.Second)
+	late.Stopped, late.Refuses = false, false
+	c.Run(2 * time.Second)
+	require.True(t, late.Leader.Forwards())
+
+	next.Unread = 0
+	require.Equal(t, []int{3, 33, 333}, stagesAt(t, late, threeSizes))
+}

@@ -291,19 +291,23 @@ func (s *Shard) copyToLeader(now int64, h uint32, fx *model.Effects) {
 
 // Claim queues the elements of a stage of which the leader only holds a copy. It visits up to n jobs from position pos on (0 at
 // first), and returns the position to continue from, -1 at the end. ServeLists must follow the last call.
-func (s *Shard) Claim(now, pos int64, n int, stage wire.Stage, fx *model.Effects) (next int64) {
+//
+// missing counts the jobs of queues with limits that another node still has. If the leader served now, later jobs would overtake them.
+func (s *Shard) Claim(now, pos int64, n int, stage wire.Stage, fx *model.Effects) (next int64, missing int) {
 	if !s.HasLeaderJobs() || !s.View().Role.Leads() {
-		return -1
+		return -1, 0
 	}
 	if s.View().Deferred != "" && !stage.IsFirst() { // the elements only change their node, which WATCH must not notice
 		defer s.SetListsHere(s.ListsAreHere())
 		s.SetListsHere(false)
 	}
-	return s.WalkStage(stage, pos, n, func(h uint32) {
-		switch j := s.Slot(h); {
-		case s.claimsUnderLimits(now, h):
+	next = s.WalkStage(stage, pos, n, func(h uint32) {
+		switch j, needed := s.Slot(h), s.isNeededUnderLimits(now, h); {
+		case needed && s.isAbandoned(h):
 			s.Copies(h).Mark(table.FlagUnclaimed)
 			s.timeIsUp(now, h, j, fx)
+		case needed && s.FromClusterTime(j.Created()/1e6) <= s.View().TookOverAt: // some newer jobs are always on their way from followers
+			missing++
 		case !j.LeaderServes() || !s.IsStandby(h) || j.State() == table.StateSetAside:
 		case !s.isGathered(h) || j.MayBeLeased():
 			s.markIfOwnerGone(now, h)
@@ -313,11 +317,13 @@ func (s *Shard) Claim(now, pos int64, n int, stage wire.Stage, fx *model.Effects
 			s.JournalState(h, false, fx)
 		}
 	})
+	return next, missing
 }
 
-// claimsUnderLimits reports whether a new leader takes over a job of a queue with limits without asking its holders. Their offers have
-// named all leases and acknowledgements, and none of them delivers from that queue.
-func (s *Shard) claimsUnderLimits(now int64, h uint32) bool {
+// isNeededUnderLimits reports whether a new leader has only a copy of a job that belongs in a queue with limits. If the owner has failed,
+// the leader takes the job without asking its holders. Their offers have named all leases and acknowledgements, and none of them delivers
+// from that queue.
+func (s *Shard) isNeededUnderLimits(now int64, h uint32) bool {
 	j := s.Slot(h)
 	switch {
 	case !s.JobQueue(j).Limited(), s.isGathered(h), s.RoleFor(s.JobQueue(j)) != model.Elect:
@@ -325,7 +331,7 @@ func (s *Shard) claimsUnderLimits(now int64, h uint32) bool {
 	case j.State() != table.CopyQueued, !s.IsStandby(h), s.IsRejoining(now), now >= j.Expires(), planted.Is(planted.NoTakeover):
 		return false
 	}
-	return s.isAbandoned(h) && !s.awaitsOwner(h) && !s.isHeldByPause(h)
+	return !s.awaitsOwner(h) && !s.isHeldByPause(h)
 }
 
 // ServeLists gives claimed elements to about n waiting consumers. more says that the caller must call it again.

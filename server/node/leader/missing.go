@@ -1,0 +1,39 @@
+package leader
+
+import "github.com/disqo/disqo/store/wire"
+
+// A former leader passes the jobs of a queue with limits on one by one, and may stop before the last. Its successor can claim the rest only
+// when that node is gone. So claiming walks through the shards again until no job is missing. A copy may be outdated, so the wait also ends
+// when no more jobs arrive.
+
+// Times in milliseconds.
+const (
+	walkPause = 100 // between two walks
+
+	// How long a stage waits without progress.
+	firstStageWait = 1000 // all small queues wait, too
+	laterStageWait = 6000 // enough for a node to exit after its shutdown-timeout, and for the verdict on it
+)
+
+// missingJobs follows the jobs that a stage could not claim; see store.Shard.Claim.
+type missingJobs struct {
+	count      int   // in the present walk
+	least      int   // in an earlier one; 0: this is the first
+	progressAt int64 // when least was set, ms
+	walkAt     int64 // when the present walk may begin, ms
+}
+
+// endWalk reports whether the stage needs another walk.
+func (m *missingJobs) endWalk(now int64, stage wire.Stage) (again bool) {
+	if m.count == 0 {
+		return false
+	}
+	if m.least == 0 || m.count < m.least {
+		m.least, m.progressAt = m.count, now
+	}
+	m.count, m.walkAt = 0, now+walkPause
+	if stage.IsFirst() {
+		return now < m.progressAt+firstStageWait
+	}
+	return now < m.progressAt+laterStageWait
+}
