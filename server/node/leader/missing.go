@@ -18,15 +18,18 @@ const (
 // missingJobs follows the jobs that a stage could not claim; see store.Shard.Claim.
 type missingJobs struct {
 	count      int   // in the present walk
-	least      int   // in an earlier one; 0: this is the first
+	least      int   // in an earlier one; 0: none were missing
 	progressAt int64 // when least was set, ms
 	walkAt     int64 // when the present walk may begin, ms
+	confirms   bool  // an earlier walk has found all jobs
 }
 
 // endWalk reports whether the stage needs another walk.
 func (m *missingJobs) endWalk(now int64, stage wire.Stage) (again bool) {
-	if m.count == 0 {
-		return false
+	if m.count == 0 { // a follower may have taken over some of the same jobs meanwhile, so one more walk confirms this
+		again = m.least > 0 && !m.confirms
+		m.confirms, m.least, m.walkAt = true, 0, now+walkPause
+		return again
 	}
 	if m.least == 0 || m.count < m.least {
 		m.least, m.progressAt = m.count, now

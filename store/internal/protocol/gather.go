@@ -303,10 +303,10 @@ func (s *Shard) Claim(now, pos int64, n int, stage wire.Stage, fx *model.Effects
 	}
 	next = s.WalkStage(stage, pos, n, func(h uint32) {
 		switch j, needed := s.Slot(h), s.isNeededUnderLimits(now, h); {
-		case needed && s.isAbandoned(h):
+		case needed && s.isAbandoned(h) && !s.awaitsOwner(h):
 			s.Copies(h).Mark(table.FlagUnclaimed)
 			s.timeIsUp(now, h, j, fx)
-		case needed && s.FromClusterTime(j.Created()/1e6) <= s.View().TookOverAt: // some newer jobs are always on their way from followers
+		case needed && s.holdsUpStage(h, stage):
 			missing++
 		case !j.LeaderServes() || !s.IsStandby(h) || j.State() == table.StateSetAside:
 		case !s.isGathered(h) || j.MayBeLeased():
@@ -331,7 +331,15 @@ func (s *Shard) isNeededUnderLimits(now int64, h uint32) bool {
 	case j.State() != table.CopyQueued, !s.IsStandby(h), s.IsRejoining(now), now >= j.Expires(), planted.Is(planted.NoTakeover):
 		return false
 	}
-	return !s.awaitsOwner(h) && !s.isHeldByPause(h)
+	return !s.isHeldByPause(h)
+}
+
+// holdsUpStage reports whether a stage waits for a needed job. It does not for new ones, because some are always on their way from
+// followers. An owner without a link may be restarting or cut off, so only large queues wait for it.
+func (s *Shard) holdsUpStage(h uint32, stage wire.Stage) bool {
+	isNew := s.FromClusterTime(s.Slot(h).Created()/1e6) > s.View().TookOverAt
+	delaysSmallQueues := stage.IsFirst() && s.awaitsOwner(h)
+	return !isNew && !delaysSmallQueues
 }
 
 // ServeLists gives claimed elements to about n waiting consumers. more says that the caller must call it again.
