@@ -34,8 +34,10 @@ func TestWorkingAtNodeWithoutCopy(t *testing.T) {
 		require.Regexp(t, reply, limited.Do("WORKING", id))
 	}
 
+	stopped := servertest.Decode(t, s.c[0].Do("CLUSTER", "MYID")).(string)
 	s.nodes[0].Stop(t)
 	s.eventually("a holder renews the lease", func() bool { return c.Do("WORKING", named(token)) == ":60\r\n" })
-	c.Do("ACKJOB", id)
+	require.Equal(t, ":1\r\n", c.Do("ACKJOB", id))
+	require.Equal(t, "+OK\r\n", c.Do("CLUSTER", "FORGET", stopped)) // until then, it may return with the job
 	s.eventually("the job is unknown", func() bool { return strings.HasPrefix(c.Do("WORKING", id), "-NOJOB") })
 }
