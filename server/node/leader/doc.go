@@ -8,7 +8,9 @@
 //	commands.go   run a command at the leader
 //	rounds.go     the leader asks its followers (GATHER)
 //	gather.go     it gathers the elements of all lists
+//	offers.go     what it does with the answers
 //	stages.go     small queues first, if there is a backlog
+//	missing.go    it waits for the jobs that a former leader still has
 //	answers.go    a follower answers
 //	rules.go      followers get the settings of queues before they serve clients
 //	returns.go    jobs that return while the leader changes

@@ -1,8 +1,6 @@
 package leader
 
 import (
-	"slices"
-
 	"github.com/disqo/disqo/server/node/clock"
 	"github.com/disqo/disqo/server/node/shards"
 	"github.com/disqo/disqo/store"
@@ -73,32 +71,6 @@ type pass struct {
 	// Several followers may offer an element that the leader lacks. It asks one, and keeps the other offers in case that sends nothing.
 	requested map[jobid.ID]bool
 	reserve   []offer
-}
-
-// offer has elements that a follower holds.
-type offer struct {
-	from uint16
-	ids  []jobid.ID
-}
-
-// request returns those of some wanted elements that no other follower was asked for.
-func (ps *pass) request(from uint16, wanted []jobid.ID) (first []jobid.ID) {
-	if ps.requested == nil {
-		ps.requested = map[jobid.ID]bool{}
-	}
-	later := offer{from: from}
-	for _, id := range wanted {
-		if ps.requested[id] {
-			later.ids = append(later.ids, id)
-		} else {
-			ps.requested[id], first = true, append(first, id)
-		}
-	}
-	if len(later.ids) > 0 {
-		ps.reserve = append(ps.reserve, later)
-	}
-	ps.wanted = true
-	return first
 }
 
 // endTerm forgets what the followers have answered.
@@ -278,24 +250,6 @@ func (l *Leader) gatherStep() bool {
 	return true
 }
 
-// useReserve is called at the end of a round. If the copies that were asked for should be here, it asks other followers for those
-// that are not.
-func (l *Leader) useReserve(ps *pass) {
-	l.mu.Lock()
-	var reserve []offer
-	switch {
-	case ps.round.failed: // all offer again
-		ps.requested, ps.reserve = nil, nil
-	case ps.step == wire.AskCopies:
-		reserve, ps.requested, ps.reserve = ps.reserve, nil, nil
-		reserve = slices.DeleteFunc(reserve, func(o offer) bool { return !ps.asked.Has(o.from) })
-	}
-	l.mu.Unlock()
-	for _, o := range reserve {
-		l.receiveOffer(o.from, &wire.Gather{IDs: o.ids})
-	}
-}
-
 // nextRound asks the next question of a pass, or goes on to claiming.
 func (l *Leader) nextRound(ps *pass) {
 	g := &l.gather
@@ -352,35 +306,6 @@ func (l *Leader) beginOffers(ps *pass) {
 	}
 	if ps.tries > 1 {
 		ps.known = nodeset.Set{}
-	}
-}
-
-// receiveOffer asks a follower for the elements that this node does not know.
-//
-// Invariant: a pass asks only one follower at a time for an element. If the AOF has no space, another pass follows.
-func (l *Leader) receiveOffer(from uint16, m *wire.Gather) {
-	var wanted []jobid.ID
-	var failed error
-	for ids := m.IDs; len(ids) > 0 && l.Leads(); {
-		sh, batch := l.shards.FirstBatch(ids)
-		ids = ids[len(batch):]
-		failed = shards.FirstError(failed, l.shards.Apply(sh, shards.ForJobs(len(batch)), &shards.AOFPos{}, func(s *store.Shard, now int64, fx *store.Effects) {
-			wanted = s.Wanted(now, from, batch, wanted, fx)
-		}))
-	}
-	if failed != nil {
-		l.NoteIncomplete()
-	}
-	if len(wanted) == 0 {
-		return
-	}
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	if ps := l.gather.pass; ps != nil && ps.step != 0 {
-		wanted = ps.request(from, wanted)
-	}
-	if len(wanted) > 0 {
-		l.sendGather(nodeset.Of(from), &wire.Gather{Step: wire.Want, IDs: wanted}, nil)
 	}
 }
 
@@ -487,25 +412,5 @@ func (l *Leader) endPass(ps *pass) {
 	}
 	if ps.incomplete {
 		g.retryAt = l.clock.Now() + gatherRetry
-	}
-}
-
-// receiveChangeCounts takes over the change counts of a follower, which may have been the leader.
-//
-// Invariant: they come before the end of the follower's answer, so the leader has them when its pass ends.
-func (l *Leader) receiveChangeCounts(counts [][]byte) {
-	for i := range min(len(counts), len(l.shards.All())) {
-		l.shards.ApplyUnlogged(l.shards.All()[i], func(s *store.Shard, _ int64, _ *store.Effects) { s.MergeChangeCounts(counts[i]) })
-	}
-}
-
-// receivePastElements notes the elements that have ended at a follower.
-//
-// Invariant: they come before the end of the follower's answer, so a new leader has them before it gets a repeated push.
-func (l *Leader) receivePastElements(byShard [][]byte) {
-	for i := range min(len(byShard), len(l.shards.All())) {
-		if len(byShard[i]) > 0 {
-			l.shards.ApplyUnlogged(l.shards.All()[i], func(s *store.Shard, now int64, _ *store.Effects) { s.MergePastElements(now, byShard[i]) })
-		}
 	}
 }
