@@ -66,11 +66,16 @@ func (s *Session) RefuseList(err error) {
 // inTxLock reports whether the transaction lock has begun.
 func (s *Session) inTxLock() bool { return s.Node.Shards.InTxLock() }
 
-func (s *Session) beginTxLock(lists [][]byte, scope shards.Scope, writes bool) error {
+// txLock returns the session's transaction lock, which need not have begun.
+func (s *Session) txLock() *node.TxLock {
 	if s.atomic.lock == nil {
 		s.atomic.lock = s.Node.NewTxLock()
 	}
-	s.atomic.lock.Widen(scope)
+	return s.atomic.lock
+}
+
+func (s *Session) beginTxLock(lists [][]byte, scope shards.Scope, writes bool) error {
+	s.txLock().Widen(scope)
 	for _, name := range lists {
 		s.atomic.lock.Include(name)
 	}

@@ -4,6 +4,7 @@ import (
 	"github.com/disqo/disqo/server/node/queueing"
 	"github.com/disqo/disqo/server/node/queuequery"
 	"github.com/disqo/disqo/server/session/output"
+	"github.com/disqo/disqo/store/wire"
 )
 
 // attempt is the context in which the current command runs. It is zero for a command that runs at once at the client's node.
@@ -12,6 +13,7 @@ type attempt struct {
 	counted    bool              // another node or an earlier attempt has counted the command
 	keyListing *keyListing       // the lists of other nodes; nil if the command needs none
 	query      *queuequery.Query // what other nodes have of its queues; nil if the command needs nothing
+	ungathered wire.QueueSet     // the queues that a consumer must skip
 }
 
 // history is what a command must know about earlier attempts to run it.

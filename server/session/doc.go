@@ -41,6 +41,7 @@
 //	getjob.go         GETJOB; worker.go ties its jobs to the connection
 //	lists.go          LPUSH, BRPOP, LMOVE and the like
 //	waiting.go        the wait of GETJOB and blocking pops
+//	skipping.go       lets them skip queues that are busy or ungathered
 //	waitjob.go        WAITJOB
 //	ranges.go         the wait of a large range for memory
 //	copies.go         the wait of ADDJOB and pushes for their copies

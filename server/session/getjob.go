@@ -1,6 +1,8 @@
 package session
 
 import (
+	"slices"
+
 	"github.com/disqo/disqo/server/internal/arg"
 	"github.com/disqo/disqo/server/internal/fault"
 	"github.com/disqo/disqo/server/resp"
@@ -48,6 +50,10 @@ func (s *Session) Get(req *GetJob) {
 	} else {
 		req.Queues, refusal = s.AdmitQueues(s.Node, req.Queues)
 	}
+	var skipped [][]byte
+	if s.attempt.ungathered != "" {
+		skipped = s.skipTurns(req)
+	}
 	got, err := s.fetchInScope(req)
 	switch {
 	case err != nil:
@@ -61,8 +67,33 @@ func (s *Session) Get(req *GetJob) {
 		s.Consumer.SendAway()
 		s.Reply.Error(string(fault.ErrLeaving))
 	default:
-		s.wait(req.Queues, req.Timeout, func(w *waiter) { w.extras = req.Extras })
+		if slices.ContainsFunc(req.Queues, s.Node.Shards.IsBusy) { // fetch has passed over those queues
+			req.Queues, skipped = s.skipOrAwait(slices.Concat(req.Queues, skipped), true)
+		}
+		s.wait(req.Queues, skipped, req.Timeout, func(w *waiter) { w.extras = req.Extras })
 	}
+}
+
+// skipTurns takes the ungathered queues out of a GETJOB, and returns them. A handover must not make a queue look empty, so NOHANG
+// then becomes a short wait, unless the client's node has jobs.
+func (s *Session) skipTurns(req *GetJob) (skipped [][]byte) {
+	var queues [][]byte
+	var shares []int
+	for i, name := range req.Queues {
+		switch {
+		case name != nil && s.attempt.ungathered.Has(name):
+			skipped = append(skipped, name)
+		case i < len(req.Shares):
+			queues, shares = append(queues, name), append(shares, req.Shares[i])
+		default:
+			queues = append(queues, name)
+		}
+	}
+	req.Queues, req.Shares = queues, shares
+	if req.NoHang && skipped != nil && !slices.ContainsFunc(shares, func(jobs int) bool { return jobs > 0 }) {
+		req.NoHang, req.Timeout = false, timeoutLeast
+	}
+	return skipped
 }
 
 // Lease delivers a certain job of a queue, which may be delayed or dead, and replies like GETJOB. With a token, the client resumes

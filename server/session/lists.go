@@ -87,23 +87,58 @@ func (s *Session) Pop(p *Pop) {
 		s.RefuseList(fault.Limit(refusal))
 		return
 	}
-	oneStep := p.Count <= shards.FetchBatch
-	replied := oneStep && s.popFirst(p, p.Queues[:1]) // mostly the first list decides, which needs no transaction lock
-	if needsTxLock := !oneStep || len(p.Queues) > 1; !replied && needsTxLock {
-		replied = true // with an error, if the transaction lock does not begin
-		s.Atomically(p.Queues, true, func() { replied = s.popFirst(p, p.Queues) })
+	available, skipped := s.skipUngathered(p.Queues)
+	outcome := s.tryPop(p, available)
+	for ; outcome == popBusy; outcome = s.tryPop(p, available) {
+		available, skipped = s.skipOrAwait(p.Queues, p.Blocks)
 	}
 	switch {
-	case replied:
+	case outcome == popReplied:
 	case refusal != "":
 		s.RefuseList(fault.Limit(refusal))
 	default:
-		s.awaitElement(p)
+		p.Queues = available
+		s.awaitElement(p, skipped)
 	}
 }
 
-// popFirst replies with elements of the first list that has some. It returns false if all are empty.
-func (s *Session) popFirst(p *Pop, lists [][]byte) (replied bool) {
+// popOutcome is the result of an attempt at a pop.
+type popOutcome uint8
+
+const (
+	popEmpty   popOutcome = iota // no list has an element
+	popReplied                   // with elements or an error
+	popBusy                      // one of the lists is busy
+)
+
+// tryPop is popFirst as one step for all other clients.
+func (s *Session) tryPop(p *Pop, lists [][]byte) popOutcome {
+	if len(lists) == 0 || s.inTxLock() {
+		return s.popFirst(p, lists)
+	}
+	if p.Count <= shards.FetchBatch { // mostly the first list decides, which needs no transaction lock
+		if outcome := s.popFirst(p, lists[:1]); outcome != popEmpty || len(lists) == 1 {
+			return outcome
+		}
+	}
+	return s.popInTxLock(p, lists)
+}
+
+func (s *Session) popInTxLock(p *Pop, lists [][]byte) popOutcome {
+	s.txLock().FailIfBusy()
+	switch err := s.beginTxLock(lists, shards.NamedQueues, true); {
+	case err == shards.ErrBusy:
+		return popBusy
+	case err != nil:
+		s.Fail(err)
+		return popReplied
+	}
+	defer s.endTxLock()
+	return s.popFirst(p, lists)
+}
+
+// popFirst replies with elements of the first list that has some.
+func (s *Session) popFirst(p *Pop, lists [][]byte) popOutcome {
 	for _, q := range lists {
 		from, first := len(s.Reply.B), s.Out.Unconfirmed()
 		got, err := s.take(q, p)
@@ -112,21 +147,23 @@ func (s *Session) popFirst(p *Pop, lists [][]byte) (replied bool) {
 			if p.Count > 1 {
 				s.insertHead(p, string(q), from, first)
 			}
-			return true
+			return popReplied
+		case err == shards.ErrBusy:
+			return popBusy
 		case err != nil:
 			s.RefuseList(err)
-			return true
+			return popReplied
 		}
 	}
-	return false
+	return popEmpty
 }
 
 // elsewhereTimeout is how long a command that does not block waits for an element of another node, in milliseconds.
 const elsewhereTimeout = 200
 
-// awaitElement is called when all lists are empty. It waits for an element, or replies that there is none. A command
+// awaitElement is called when all lists are empty or skipped. It waits for an element, or replies that there is none. A command
 // that does not block waits, too, but not for long, if another node has elements and no leader collects them.
-func (s *Session) awaitElement(p *Pop) {
+func (s *Session) awaitElement(p *Pop, skipped [][]byte) {
 	waiting := *p
 	if !p.Blocks && !s.InExec && s.Node.Peers.Standalone() && slices.ContainsFunc(p.Queues, s.Node.Stats.QueuedElsewhere) {
 		waiting.Timeout = elsewhereTimeout
@@ -141,7 +178,7 @@ func (s *Session) awaitElement(p *Pop) {
 		s.Consumer.SendAway()
 		s.Reply.Error(string(fault.ErrLeaving))
 	default:
-		s.wait(p.Queues, waiting.Timeout, func(w *waiter) { w.pop = &waiting })
+		s.wait(p.Queues, skipped, waiting.Timeout, func(w *waiter) { w.pop = &waiting })
 	}
 }
 
@@ -202,7 +239,7 @@ func (s *Session) Move(m *store.Move, blocks bool, timeout int64) {
 	if s.attempt.history.retried && s.replyIfMoved(m) {
 		return
 	}
-	moved, err := s.Node.Queues.Move(m, func(j *store.Job) { s.Out.AddBody(j.Body) }, &s.Logged)
+	moved, skipped, err := s.tryMove(m, blocks)
 	switch {
 	case err != nil:
 		s.Out.Truncate(from)
@@ -210,8 +247,24 @@ func (s *Session) Move(m *store.Move, blocks bool, timeout int64) {
 	case !moved:
 		later := *m
 		later.From, later.To = slices.Clone(m.From), slices.Clone(m.To) // they share the memory of the arguments
-		s.awaitElement(&Pop{Queues: [][]byte{m.From}, Side: m.Side, Count: 1, Move: &later, Blocks: blocks, Timeout: timeout})
+		p := Pop{Side: m.Side, Count: 1, Move: &later, Blocks: blocks, Timeout: timeout}
+		if skipped == nil {
+			p.Queues = [][]byte{m.From}
+		}
+		s.awaitElement(&p, skipped)
 	}
+}
+
+// tryMove moves an element and replies with it, unless there is none or a list is skipped.
+func (s *Session) tryMove(m *store.Move, blocks bool) (moved bool, skipped [][]byte, err error) {
+	lists := [][]byte{m.From, m.To}
+	for _, skipped = s.skipUngathered(lists); skipped == nil; _, skipped = s.skipOrAwait(lists, blocks) {
+		moved, err = s.Node.Queues.Move(m, func(j *store.Job) { s.Out.AddBody(j.Body) }, &s.Logged)
+		if err != shards.ErrBusy {
+			return moved, nil, err
+		}
+	}
+	return false, skipped, nil
 }
 
 // movedDepth is among how many elements at the end of a list a move that is repeated looks for its own.

@@ -56,7 +56,9 @@ func (s *Session) beginQuery(r *request, reads []queuequery.Read) {
 
 // needsOfRequest returns what this node must get from the others before it can run a request.
 func (s *Session) needsOfRequest(r *request) route.Needs {
-	return s.needsOf(r.route, r.cmd, s.fullWordsOf(r), r.tx)
+	w := s.needsOf(r.route, r.cmd, s.fullWordsOf(r), r.tx)
+	w.Queues = slices.DeleteFunc(w.Queues, r.ungathered.Has)
+	return w
 }
 
 // queryAhead begins the query of the last request at once, if that and all earlier ones only read lengths. So a pipeline of

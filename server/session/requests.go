@@ -11,6 +11,7 @@ import (
 	"github.com/disqo/disqo/server/resp"
 	"github.com/disqo/disqo/server/session/access"
 	"github.com/disqo/disqo/server/session/route"
+	"github.com/disqo/disqo/store/wire"
 )
 
 // A command for the leader that cannot run at once becomes a request. The requests of a session stand in a line. Each is
@@ -39,7 +40,8 @@ type request struct {
 	blocks     bool    // later commands may depend on those that run here
 
 	// While it waits here, or runs.
-	heldBack   bool // it was not forwarded because the leader is silent
+	heldBack   bool          // it was not forwarded because the leader is silent
+	ungathered wire.QueueSet // the queues that it skips, so its round does not ask for them
 	round      *leader.Round
 	query      *queuequery.Query
 	ahead      bool // its queue query began before its turn, and that of the next request may
@@ -191,8 +193,7 @@ func (r *request) size() int {
 	return len(r.words)
 }
 
-// restartWait turns a command that waits for an element into a request, because another node serves its queues now. The caller
-// must have claimed the waiter.
+// restartWait turns a command that waits for an element into a request, so that it begins again. The caller must have claimed the waiter.
 func (s *Session) restartWait(w *waiter) {
 	s.endWait()
 	if len(s.leader.requests.line) > 0 {
@@ -302,7 +303,7 @@ func (s *Session) tryRequest(r *request) bool {
 	if leads && !ungathered {
 		return s.runWhenGathered(r)
 	}
-	r.round, r.query = nil, nil
+	r.round, r.query, r.ungathered = nil, nil, ""
 	if s.forwarded != nil && !leads {
 		return false
 	}
@@ -337,6 +338,7 @@ func (s *Session) leaderWait() int64 { return int64(s.Config.Get().ClusterNodeTi
 // runWhenGathered runs the first request at the leader once the followers have handed over its queues, or fails it if that takes
 // too long. It returns false if the request must wait.
 func (s *Session) runWhenGathered(r *request) bool {
+	s.noteUngathered(r)
 	if r.route == route.PrefersLeader {
 		s.runRequest(r)
 		return true
@@ -429,7 +431,7 @@ func (s *Session) fullWordsOf(r *request) [][]byte {
 // runRequest runs the first request here. The client may have begun a later transaction meanwhile.
 func (s *Session) runRequest(r *request) {
 	defer s.restore(s.save())
-	s.tx, s.attempt = r.tx, attempt{history: r.history, counted: s.attempt.counted || r.noted, keyListing: r.keyListing, query: r.query}
+	s.tx, s.attempt = r.tx, attempt{history: r.history, counted: s.attempt.counted || r.noted, keyListing: r.keyListing, query: r.query, ungathered: r.ungathered}
 	s.Out.SetReplies(!r.silent, false)
 	from, args := s.Out.BeginReply(), slices.Clone(s.wordsOf(r))
 	s.lastTick = s.Ticks() // the wait does not count for the command

@@ -144,8 +144,7 @@ func (s *Session) waitsInVain(w *waiter) bool {
 	args, _, _ := resp.CutCommand(w.words, nil)
 	queues, _ := w.cmd.QueuesIn(args, s.Config.Get())
 	isLimited := func(name []byte) bool { return book.For(s.Access.FullName(name)).Limited() }
-	isUngathered := func(name []byte) bool { return s.Node.Leader.Deferred().Has(s.Access.FullName(name)) }
-	return slices.ContainsFunc(queues, isLimited) && !slices.ContainsFunc(queues, isUngathered)
+	return slices.ContainsFunc(queues, isLimited)
 }
 
 // Reroute implements rulebook.Rerouter. The session then asks waitsInVain.

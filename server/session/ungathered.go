@@ -12,12 +12,26 @@ import (
 )
 
 // A new leader serves small queues while it still gathers the large ones. A command that uses one of those waits at the client's node, as
-// if there were no leader.
+// if there were no leader. Only a consumer goes to the leader, and skips those queues (skipping.go).
 
-// awaitsStage reports whether a request uses a queue that the leader has not gathered yet.
+// awaitsStage reports whether a request must wait for a queue that the leader has not gathered yet.
 func (s *Session) awaitsStage(r *request) bool {
 	ungathered := s.Node.Leader.Deferred()
-	return ungathered != "" && s.usesAny(ungathered, r.cmd, s.fullWordsOf(r), r.tx)
+	return ungathered != "" && !r.maySkip() && s.usesAny(ungathered, r.cmd, s.fullWordsOf(r), r.tx)
+}
+
+// maySkip reports whether a request is a consumer that can do without some of its queues. A repeated move cannot, because it must
+// first look for the element of its earlier attempt.
+func (r *request) maySkip() bool {
+	repeatsMove := r.retried && r.cmd.Lists == route.MovesToList
+	return r.cmd.Timeout != nil && !r.cmd.IsAddJob && !repeatsMove
+}
+
+// noteUngathered decides which queues a request skips at the leader. If a stage has ended meanwhile, its round begins anew.
+func (s *Session) noteUngathered(r *request) {
+	if ungathered := s.Node.Leader.Deferred(); ungathered != r.ungathered && r.maySkip() {
+		r.ungathered, r.round = ungathered, nil
+	}
 }
 
 // usesAny reports whether a command may use one of some queues. args have the full names of queues. t is the transaction of EXEC.

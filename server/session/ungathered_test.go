@@ -73,3 +73,29 @@ func TestWaitForALargeListEnds(t *testing.T) {
 	c.send("LLEN large")
 	require.Contains(t, c.replyWithin(time.Minute), "-TRYAGAIN the leader is still collecting")
 }
+
+func TestConsumersSkipALargeList(t *testing.T) {
+	t.Parallel()
+	for _, command := range []string{"BRPOP small large 0", "BRPOP new large small 0", "GETJOB FROM large small", "GETJOB NOHANG COUNT 9 FROM large small"} {
+		t.Run(command, func(t *testing.T) {
+			c, _ := betweenStages(t)
+			c.send(command)
+			require.Contains(t, c.replyWithin(time.Second), "small")
+			require.NotContains(t, string(c.Reply.B), "large")
+		})
+	}
+}
+
+func TestConsumersReturnToALargeList(t *testing.T) {
+	t.Parallel()
+	for _, command := range []string{"BRPOP new large 0", "BRPOPLPUSH large new 0", "BRPOPLPUSH small large 0", "GETJOB FROM large", "GETJOB NOHANG FROM large"} {
+		t.Run(command, func(t *testing.T) {
+			c, leader := betweenStages(t)
+			c.send(command)
+			require.Empty(t, c.replyWithin(300*time.Millisecond))
+			require.True(t, c.Waits(), "CLIENT UNBLOCK and a disconnect must end it")
+			leader.Unread = 0
+			require.Contains(t, c.replyWithin(time.Second), "$1 x")
+		})
+	}
+}

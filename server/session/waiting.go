@@ -34,14 +34,15 @@ func (s *Session) leavingEndsWait(pop bool) bool {
 // When the waiter has been removed from its queues, the session can reuse it, even if a call of wake has not returned
 // yet.
 type waiter struct {
-	s         *Session       // only Step and Cancel may use it, because other goroutines call the rest
+	s         *Session       // only Step, Due and Cancel may use it, because other goroutines call the rest
 	client    *broker.Client // it gets no job when it is killed or unblocked
 	forwarded *Forwarded     // it gets no job when this stream has ended; nil for a client of this node
 	claimed   atomic.Bool
 	done      atomic.Bool // the reply is complete
 	wake      func()      // does not change
 	ticket    *queueing.Ticket
-	until     int64 // when the GETJOB times out, in milliseconds; 0 means never
+	skipped   [][]byte // see skipping.go
+	until     int64    // when the GETJOB times out, in milliseconds; 0 means never
 	extras    Extras
 	database  string // the prefix of the client's database
 	pop       *Pop   // nil for GETJOB
@@ -122,7 +123,7 @@ func (w *waiter) waitUntilDone() {
 func (w *waiter) reset() {
 	w.claimed.Store(false)
 	w.done.Store(false)
-	w.ticket, w.until, w.logged = nil, 0, shards.AOFPos{}
+	w.ticket, w.skipped, w.until, w.logged = nil, nil, 0, shards.AOFPos{}
 	w.extras, w.pop, w.cmd, w.began = Extras{}, nil, nil, 0
 	if cap(w.words) > waiterBytes {
 		w.words = nil
@@ -141,7 +142,7 @@ func (w *waiter) forget() {
 const waiterBytes = 1 << 10
 
 // wait makes the session wait for a job. timeout is in milliseconds, 0 for none. set completes the waiter.
-func (s *Session) wait(queues [][]byte, timeout int64, set func(*waiter)) {
+func (s *Session) wait(queues, skipped [][]byte, timeout int64, set func(*waiter)) {
 	if s.forwarded == nil {
 		s.Client.Unblock.Store(0)
 	} else if s.Client.Unblock.Load() != 0 || s.forwarded.stream.Silent() { // the wake-up for that came before this wait
@@ -172,6 +173,9 @@ func (s *Session) wait(queues [][]byte, timeout int64, set func(*waiter)) {
 	set(w)
 	if timeout > 0 {
 		w.until = w.began + timeout
+	}
+	if skipped != nil {
+		w.skip(skipped)
 	}
 	how := s.fetchOptions(&w.extras)
 	if w.pop != nil {
@@ -225,7 +229,12 @@ func (w *waiter) Step() bool {
 }
 
 // Due implements output.Pending.
-func (w *waiter) Due() int64 { return w.until }
+func (w *waiter) Due() int64 {
+	if w.skipped != nil {
+		return sooner(w.until, w.s.Node.Clock.Now()+skippedPoll)
+	}
+	return w.until
+}
 
 // Cancel implements output.Pending. A job that is just being delivered goes into the output, which returns it to its queue.
 func (w *waiter) Cancel() {
@@ -306,8 +315,8 @@ func (s *Session) addDelivered(w *waiter) {
 	w.forget()
 }
 
-// waitIsMisplaced reports whether a wait must begin again, because another node may serve its queues now.
+// waitIsMisplaced reports whether a wait must begin again, because another node may serve its queues now, or a skipped one is available.
 func (s *Session) waitIsMisplaced(w *waiter) bool {
 	leaderChanged := w.followsLeader && w.epoch != s.Node.Leader.Epoch()
-	return leaderChanged || s.waitsInVain(w)
+	return leaderChanged || s.waitsInVain(w) || slices.ContainsFunc(w.skipped, s.isAvailable)
 }

@@ -110,6 +110,7 @@ func Fetch(t *testing.T, n *node.Node, count int, queues ...string) (bodies []st
 	names := make([][]byte, len(queues))
 	for i, q := range queues {
 		names[i] = []byte(q)
+		n.Shards.AwaitQueue(names[i])
 	}
 	_, err := n.Queues.Fetch(names, store.FetchOptions{}, count, &shards.AOFPos{}, func(j *store.Job) bool {
 		bodies = append(bodies, string(j.Body))

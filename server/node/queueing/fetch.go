@@ -10,7 +10,7 @@ import (
 )
 
 // Fetch delivers up to count jobs. It takes one job from each queue in turn, or many at a time if there is only one
-// queue. It stops when yield returns false or all queues are empty.
+// queue. It stops when yield returns false or all queues are empty. A busy queue counts as empty, except that a pop gets shards.ErrBusy.
 //
 // yield runs under a shard's lock, so it must not block. The job's memory is valid only during the call.
 //
@@ -30,9 +30,12 @@ func (qs *Queues) Fetch(queues [][]byte, how store.FetchOptions, count int, logg
 		for _, q := range round {
 			fetched, want := 0, min(perQueue, count-got)
 			var refused error
-			err = qs.shards.ApplyTo(q, qs.shards.ByQueue(q), shards.ForJobs(want), logged, func(s *store.Shard, now int64, fx *store.Effects) {
+			err = qs.shards.TryApplyTo(q, qs.shards.ByQueue(q), shards.ForJobs(want), logged, func(s *store.Shard, now int64, fx *store.Effects) {
 				fetched, refused = s.Fetch(now, q, how, want, fx, deliver)
 			})
+			if err == shards.ErrBusy && how.Side == 0 {
+				continue
+			}
 			got += fetched
 			err = shards.FirstError(err, refused)
 			drained := len(queues) == 1 && fetched < perQueue

@@ -9,7 +9,8 @@ import (
 )
 
 // Move moves a job from one queue to another, and reports whether there was one. m.NewID is set by Move, so m can be used
-// for Block afterwards. look is called with the job, under the locks of two shards, so it must not block.
+// for Block afterwards. look is called with the job, under the locks of two shards, so it must not block. If one of the queues
+// is busy, the error is shards.ErrBusy.
 func (qs *Queues) Move(m *store.Move, look func(*store.Job), logged *shards.AOFPos) (moved bool, err error) {
 	qs.prepareMove(m)
 	var refused error

@@ -31,7 +31,7 @@ func (ss *Shards) Apply(sh *Shard, need Reservation, logged *AOFPos, do Change) 
 }
 
 // applyToTwo runs a change of one or two shards. The AOF gets the records of both as one batch, so a crash leaves all of the
-// change or nothing of it. second is nil if there is none. The change waits while one of the queues is busy.
+// change or nothing of it. second is nil if there is none. It returns ErrBusy if one of the queues is busy.
 func (ss *Shards) applyToTwo(sh, second *Shard, need Reservation, logged *AOFPos, do Change, queues ...[]byte) error {
 	if ss.txLock != nil {
 		return ss.txLock.apply(ss, sh, second, need, do)
@@ -39,10 +39,7 @@ func (ss *Shards) applyToTwo(sh, second *Shard, need Reservation, logged *AOFPos
 	var out outcome
 	err := ss.applyUnlessTxLocked(sh, second, need, do, &out)
 	if err == errTxLocked {
-		ss.retryWhile(func() bool {
-			err = ss.applyAfterTxLocks(sh, second, need, do, &out, queues)
-			return err == errTxLocked
-		})
+		err = ss.applyAfterTxLocks(sh, second, need, do, &out, queues)
 	}
 	if err == nil {
 		logged.Add(out.logged)
@@ -78,7 +75,7 @@ func (ss *Shards) applyUnlessTxLocked(sh, second *Shard, need Reservation, do Ch
 }
 
 // applyAfterTxLocks waits until no TxLock has the shards, and does the steps 1 to 4 of Apply before the next TxLock begins.
-// It returns errTxLocked if one of the queues is busy.
+// It returns ErrBusy if one of the queues is busy.
 func (ss *Shards) applyAfterTxLocks(sh, second *Shard, need Reservation, do Change, out *outcome, queues [][]byte) error {
 	low, high := inOrder(sh, second)
 	low.gate.Lock()
@@ -88,7 +85,7 @@ func (ss *Shards) applyAfterTxLocks(sh, second *Shard, need Reservation, do Chan
 		defer high.gate.Unlock()
 	}
 	if ss.anyBusy(queues) {
-		return errTxLocked
+		return ErrBusy
 	}
 	out.hasGates = true
 	return ss.applyUnlessTxLocked(sh, second, need, do, out)

@@ -1,6 +1,7 @@
 package shards
 
 import (
+	"errors"
 	"slices"
 	"time"
 
@@ -10,15 +11,28 @@ import (
 // A queue is busy while a long TxLock has it (steps.go), or while it expires in steps. A client's command waits for that, without
 // a lock. Each step has a deadline, so the wait ends. Timers and the messages of peers never wait, and must not use these methods.
 
+// ErrBusy says that a change has not run because its queue is busy. It is for consumers, which have a timeout or other queues to look after.
+var ErrBusy = errors.New("node: the queue is busy")
+
 // busyPollMax is the longest time between two looks at a busy queue.
 const busyPollMax = 16 * time.Millisecond
 
 // ApplyTo is Apply for a client's command on a queue of the shard. It waits while the queue is busy.
 func (ss *Shards) ApplyTo(queue []byte, sh *Shard, need Reservation, logged *AOFPos, do Change) error {
+	for {
+		if err := ss.TryApplyTo(queue, sh, need, logged, do); err != ErrBusy {
+			return err
+		}
+		ss.AwaitQueue(queue)
+	}
+}
+
+// TryApplyTo is like ApplyTo, but returns ErrBusy instead of waiting.
+func (ss *Shards) TryApplyTo(queue []byte, sh *Shard, need Reservation, logged *AOFPos, do Change) error {
 	return ss.applyToTwo(sh, nil, need, logged, do, queue)
 }
 
-// ChangeQueues is ChangeTwo for a client's command on two queues. It waits while one of them is busy.
+// ChangeQueues is ChangeTwo for a client's command on two queues. It returns ErrBusy if one of them is busy.
 func (ss *Shards) ChangeQueues(from, to []byte, need Reservation, logged *AOFPos, do func(from, to *store.Shard, now int64, fx *store.Effects)) error {
 	first, target := ss.ByQueue(from), ss.ByQueue(to)
 	second := target
@@ -51,12 +65,20 @@ func (ss *Shards) retryWhile(try func() (busy bool)) {
 	}
 }
 
-// anyBusy reports whether one of some queues is busy. If the caller has their gates, none becomes busy afterwards.
-func (ss *Shards) anyBusy(queues [][]byte) bool {
-	return slices.ContainsFunc(queues, func(name []byte) (busy bool) {
-		ss.ByQueue(name).Read(func(s *store.Shard) { busy = s.IsBusy(ss.clock.Now(), name) })
-		return busy
-	})
+// IsBusy reports whether a queue is busy. If the caller has its gate, it does not become busy afterwards.
+func (ss *Shards) IsBusy(name []byte) (busy bool) {
+	ss.ByQueue(name).Read(func(s *store.Shard) { busy = s.MayBeBusy() && s.IsBusy(ss.clock.Now(), name) })
+	return busy
+}
+
+func (ss *Shards) anyBusy(queues [][]byte) bool { return slices.ContainsFunc(queues, ss.IsBusy) }
+
+// FailIfBusy makes the next Begin return ErrBusy instead of waiting.
+func (h *TxLock) FailIfBusy() { h.busy.fails = true }
+
+// busyPolicy says how a TxLock deals with the busy queues of others.
+type busyPolicy struct {
+	fails bool // see FailIfBusy
 }
 
 // mustWait reports whether a queue is busy that the owner of a TxLock may use.

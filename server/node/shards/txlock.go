@@ -24,6 +24,7 @@ type TxLock struct {
 
 	queues   [][]byte // that the owner has named
 	scope    Scope
+	busy     busyPolicy
 	steps    stepping
 	shards   []*Shard      // in the order in which they are locked
 	journal  *Journal      // the AOF, or nil; it is not switched off while the gates are closed
@@ -85,7 +86,7 @@ func (h *TxLock) Widen(scope Scope) {
 }
 
 // Begin waits until none of its queues is busy, and takes the shards. writes says that the owner will change something.
-// An error means that the AOF has no space for that: the TxLock has ended then.
+// An error other than ErrBusy means that the AOF has no space for that. After an error, the TxLock has ended.
 func (h *TxLock) Begin(writes bool) error {
 	if writes {
 		if err := h.awaitSpace(ForJobs(1)); err != nil {
@@ -95,6 +96,10 @@ func (h *TxLock) Begin(writes bool) error {
 	}
 	for h.closeGates() && h.mustWait() {
 		h.openGates()
+		if h.busy.fails {
+			h.reset()
+			return ErrBusy
+		}
 		h.outer.retryWhile(h.mustWait)
 	}
 	return nil
@@ -158,6 +163,7 @@ func (h *TxLock) carryOut() {
 
 // reset prepares the next use.
 func (h *TxLock) reset() {
+	h.busy = busyPolicy{}
 	h.queues, h.scope, h.steps, h.shards = emptied(h.queues), NamedQueues, stepping{}, h.shards[:0]
 	h.journal, h.fx.Unserved, h.serving, h.after, h.logged = nil, nil, false, nil, AOFPos{}
 }
