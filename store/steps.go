@@ -29,8 +29,10 @@ func (s *Shard) MayBeBusy() bool { return s.layers.MayBeBusy() }
 // IsBusy reports whether a command for a queue must wait, because the queue is locked or has expired in part.
 func (s *Shard) IsBusy(now int64, name []byte) bool { return s.layers.IsBusy(now, name) }
 
-// HasBusy reports whether IsBusy is true for any name.
-func (s *Shard) HasBusy(now int64) bool { return s.layers.HasBusy(now) }
+// HasBusy reports whether IsBusy may be true for a name that matters. If matters is nil, all do.
+func (s *Shard) HasBusy(now int64, matters func(name string) bool) bool {
+	return s.layers.HasBusy(now, matters)
+}
 
 // QueuedLoad returns the number of queued jobs, and the size of their bodies.
 func (s *Shard) QueuedLoad(name []byte) Load { return s.layers.QueuedLoad(name) }

@@ -52,6 +52,14 @@ func (s *Session) Atomically(lists [][]byte, writes bool, do func()) {
 	do()
 }
 
+// AtomicallyAmong is Atomically for a command that finds its lists itself. It must use only those for whose full names uses is true.
+func (s *Session) AtomicallyAmong(uses func(full string) bool, writes bool, do func()) {
+	if !s.inTxLock() {
+		s.txLock().UseOnly(uses)
+	}
+	s.Atomically(nil, writes, do)
+}
+
 // RefuseList replies that a list command cannot be done for a reason that Redis does not have, such as a limit. The errors that
 // Redis has too do not stop an EXEC.
 func (s *Session) RefuseList(err error) {

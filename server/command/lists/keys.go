@@ -33,11 +33,6 @@ func Exists(s *session.Session, args [][]byte) {
 	})
 }
 
-// AllLists returns the function of a command that looks at all lists at once.
-func AllLists(run func(*session.Session, [][]byte)) func(*session.Session, [][]byte) {
-	return func(s *session.Session, args [][]byte) { s.Atomically(nil, false, func() { run(s, args) }) }
-}
-
 // eachList calls yield with the name of each list of the cluster that has one of the prefixes, and of some others, until
 // yield returns false.
 func eachList(s *session.Session, prefixes []string, yield func(full string) bool) {
@@ -61,14 +56,18 @@ func Flush(all bool) func(*session.Session, [][]byte) {
 			s.Fail(fault.ErrSyntax)
 			return
 		}
-		s.Atomically(nil, true, func() {
+		deletes := func(full string) bool {
+			_, own := s.Access.InDatabase(full)
+			return own || all
+		}
+		s.AtomicallyAmong(deletes, true, func() {
 			var lists [][]byte
 			prefix := ""
 			if !all {
 				prefix = string(s.Access.FullName(nil))
 			}
 			s.Node.Shards.ListsWith([]string{prefix}, func(full string) bool {
-				if _, own := s.Access.InDatabase(full); own || all {
+				if deletes(full) {
 					lists = append(lists, []byte(full))
 				}
 				return true
@@ -103,27 +102,44 @@ func typeOf(s *session.Session, full []byte) string {
 
 // DBSIZE. For a tenant, it counts only its own lists.
 func DBSize(s *session.Session, _ [][]byte) {
-	n, u := int64(s.Access.ListsInDatabase()), s.Access.User()
-	s.EachOtherList(func(full string) bool {
-		if _, own := s.Access.InDatabase(full); own && u.Counts(full) {
-			n++
+	counts := func(full string) bool {
+		_, own := s.Access.InDatabase(full)
+		return own && s.Access.User().Counts(full)
+	}
+	s.AtomicallyAmong(counts, false, func() {
+		n := int64(s.Access.ListsInDatabase())
+		for full := range s.EachOtherList {
+			if counts(full) {
+				n++
+			}
 		}
-		return true
+		s.Reply.Int(n)
 	})
-	s.Reply.Int(n)
+}
+
+// shownBy returns a function that reports whether the client may see a list, and a filter lets it through.
+func shownBy(s *session.Session, filter *scan.Filter) func(full string) bool {
+	u := s.Access.User()
+	return func(full string) bool {
+		name, own := s.Access.InDatabase(full)
+		return own && u.Queue(full) && filter.Matches(name)
+	}
 }
 
 // KEYS pattern. It shows the lists that the user may access.
 func Keys(s *session.Session, args [][]byte) {
-	filter, u := scan.Filter{Pattern: glob.Simplify(string(args[1]))}, s.Access.User()
+	shows := shownBy(s, &scan.Filter{Pattern: glob.Simplify(string(args[1]))})
+	s.AtomicallyAmong(shows, false, func() { replyKeys(s, SelectForKeys(s, args).Prefixes, shows) })
+}
+
+func replyKeys(s *session.Session, prefixes []string, shows func(full string) bool) {
 	from := len(s.Reply.B)
 	n, err := reply.Whole(s, "use SCAN", func(more func() bool) {
-		eachList(s, SelectForKeys(s, args).Prefixes, func(full string) bool {
-			name, own := s.Access.InDatabase(full)
-			if !own || !u.Queue(full) || !filter.Matches(name) {
+		eachList(s, prefixes, func(full string) bool {
+			if !shows(full) {
 				return true
 			}
-			s.Reply.BulkString(name)
+			s.Reply.BulkString(s.Access.ShownName(full))
 			return more()
 		})
 	})

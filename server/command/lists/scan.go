@@ -27,15 +27,9 @@ func parseScan(args [][]byte) (*scanning, error) {
 	return &scanning{scan.Options{Cursor: cursor, Count: filter.Count}, filter}, err
 }
 
-// shows reports whether the client may and wants to see a list.
-func (a *scanning) shows(s *session.Session, full string) bool {
-	name, own := s.Access.InDatabase(full)
-	return own && s.Access.User().Queue(full) && a.filter.Matches(name)
-}
-
 func (a *scanning) page(s *session.Session) session.Selection {
 	steps, count := a.Steps()
-	return s.Node.Shards.PageFrom(a.Cursor, steps, count, func(full string) bool { return a.shows(s, full) })
+	return s.Node.Shards.PageFrom(a.Cursor, steps, count, shownBy(s, &a.filter))
 }
 
 // SelectForScan returns the page of names that SCAN must ask the other nodes for. Wrong arguments select nothing, and Scan refuses
@@ -55,8 +49,9 @@ type scanned struct {
 
 // listsIn returns the lists of the cluster that a page shows, in order.
 func (a *scanning) listsIn(s *session.Session, page session.Selection) (found []scanned) {
+	shows := shownBy(s, &a.filter)
 	add := func(full string) {
-		if at := store.QueuePosition(full); page.From <= at && at < page.To && a.shows(s, full) {
+		if at := store.QueuePosition(full); page.From <= at && at < page.To && shows(full) {
 			found = append(found, scanned{s.Access.ShownName(full), at})
 		}
 	}
@@ -78,6 +73,10 @@ func Scan(s *session.Session, args [][]byte) {
 		s.Fail(err)
 		return
 	}
+	s.AtomicallyAmong(shownBy(s, &a.filter), false, func() { a.reply(s) })
+}
+
+func (a *scanning) reply(s *session.Session) {
 	page, asked := s.AskedPage()
 	if !asked {
 		page = a.page(s)

@@ -76,9 +76,13 @@ func (ss *Shards) anyBusy(queues [][]byte) bool { return slices.ContainsFunc(que
 // FailIfBusy makes the next Begin return ErrBusy instead of waiting.
 func (h *TxLock) FailIfBusy() { h.busy.fails = true }
 
+// UseOnly says which lists the owner uses with the scope AllListsFirst, so that the next Begin waits for no others. uses runs under a shard's lock.
+func (h *TxLock) UseOnly(uses func(name string) bool) { h.busy.uses = uses }
+
 // busyPolicy says how a TxLock deals with the busy queues of others.
 type busyPolicy struct {
-	fails bool // see FailIfBusy
+	fails bool                   // see FailIfBusy
+	uses  func(name string) bool // see UseOnly; nil: all lists
 }
 
 // mustWait reports whether a queue is busy that the owner of a TxLock may use.
@@ -87,7 +91,7 @@ func (h *TxLock) mustWait() bool {
 		return h.outer.anyBusy(h.queues)
 	}
 	return slices.ContainsFunc(h.shards, func(sh *Shard) (busy bool) {
-		sh.Read(func(s *store.Shard) { busy = s.HasBusy(h.outer.clock.Now()) })
+		sh.Read(func(s *store.Shard) { busy = s.HasBusy(h.outer.clock.Now(), h.busy.uses) })
 		return busy
 	})
 }

@@ -82,9 +82,14 @@ func (s *Registry) IsBusy(now int64, name []byte) bool {
 	return locked || s.locks.all || expiring
 }
 
-// HasBusy reports whether IsBusy is true for any name.
-func (s *Registry) HasBusy(now int64) bool {
-	return s.locks.byName != nil || s.locks.all || s.expiresInSteps(now)
+// HasBusy reports whether IsBusy may be true for a name that matters. If matters is nil, all do.
+func (s *Registry) HasBusy(now int64, matters func(name string) bool) bool {
+	for name := range s.locks.byName {
+		if matters == nil || matters(name) {
+			return true
+		}
+	}
+	return s.locks.all || s.expiresInSteps(now)
 }
 
 // Snapshot has some jobs that were queued at one moment, in four bytes each. If their queue is locked, it stays valid until its
