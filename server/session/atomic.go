@@ -137,6 +137,7 @@ type listSpan struct {
 	others      [][]byte // the full names that other commands use after the span has begun
 	wide        bool     // the span may use other queues, too
 	writes      bool
+	byPosition  bool // one of them is Command.ByPosition
 	hasRules    bool // one of the targets has settings
 	growth      queueing.Growth
 	targets     [][]byte // the full names of the lists that get elements
@@ -206,6 +207,7 @@ func (s *Session) findListSpan(t *transaction) listSpan {
 		}
 		span.wide = span.wide || wide || span.allLists
 		span.lists = appendFullNames(span.lists, database, names)
+		span.byPosition = span.byPosition || cmd.ByPosition
 		span.writes = span.writes || cmd.Flags&catalog.Write != 0
 		if cmd.Lists.Adds() || cmd.Lists == route.MovesToList {
 			target := span.lists[len(span.lists)-1]
@@ -308,6 +310,12 @@ func (s *Session) beginLateSpan(t *transaction, span *listSpan) {
 // runBesideLists runs a command of an EXEC that has list commands. If a limit refuses a command about jobs, the later list
 // commands are not executed.
 func (s *Session) runBesideLists(span *listSpan, cmd *Command, args [][]byte) {
+	if span.byPosition && s.inTxLock() {
+		if err := s.checkPositions(cmd, args); err != nil {
+			s.RefuseList(err)
+			return
+		}
+	}
 	from := len(s.Reply.B)
 	if amplifiers[cmd.Name] && from > output.LargeReply {
 		// A client that is evicted later would never see what the next commands remove.

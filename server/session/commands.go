@@ -26,6 +26,8 @@ type Command struct {
 	Timeout func(args [][]byte, cfg *config.Config) (int64, error)
 	// Repeatable says that it may run again if the leader has failed before its reply, although it changes something.
 	Repeatable bool
+	// ByPosition says that it deletes elements by their positions, and does not reply with them; see positions.go.
+	ByPosition bool
 	// OtherPort says that it belongs to another port, and is in this table only to say so.
 	OtherPort bool
 	// ActsAs is the name of the command whose right it needs: its own, unless it belongs to another protocol; see Translate.

@@ -159,6 +159,7 @@ func Exec(s *Session, _ [][]byte) {
 			s.Reply.NullArray()
 			return
 		}
+		s.noteWatched(t, &lists)
 		if lists.last < 0 {
 			s.endTxLock()
 		}
