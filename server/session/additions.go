@@ -27,7 +27,7 @@ import (
 type additions struct {
 	removes    bool     // a command may end jobs
 	ends       bool     // such a command is no deletion; see deletions.go
-	takes      bool     // see takesJobs
+	takes      bool     // see forecast.Step.TakesJobs
 	opaque     bool     // an addition follows a command that a forecast cannot follow
 	seenOpaque bool     // there is such a command so far
 	queues     [][]byte // the full names of the queues of the ADDJOBs that are admitted with the EXEC
@@ -44,17 +44,12 @@ type additions struct {
 func (a *additions) note(cmd *Command) {
 	if cmd.Forecast.Removes {
 		a.removes, a.ends = true, a.ends || !isDeletion(cmd)
-		a.takes = a.takes || takesJobs(cmd)
+		a.takes = a.takes || cmd.Forecast.TakesJobs()
 	}
 	if a.seenOpaque && addsJobs(cmd) {
 		a.opaque = true
 	}
 	a.seenOpaque = a.seenOpaque || cmd.Forecast.Opaque
-}
-
-// takesJobs reports whether a command removes jobs from a queue, rather than the whole key.
-func takesJobs(cmd *Command) bool {
-	return cmd.Forecast.Removes && cmd.Name != "del" && cmd.Name != "unlink"
 }
 
 // admitPush refuses the push or ZADD of a transaction while the node is above maxmemory, as Redis does both in MULTI and at EXEC.

@@ -17,7 +17,7 @@ type transaction struct {
 	n       int    // number of commands
 	aborted bool   // a command was refused, so EXEC executes nothing
 	audited bool   // a command may need a line in the audit log
-	takes   bool   // takesJobs holds for a command that this node has queued
+	takes   bool   // forecast.Step.TakesJobs holds for a command that this node has queued
 
 	watched []watch // from EXEC on
 
@@ -89,7 +89,7 @@ func (s *Session) queue(cmd *Command, args [][]byte) {
 	}
 	t.n++
 	t.audited = t.audited || cmd.audit != nil
-	t.takes = t.takes || takesJobs(cmd)
+	t.takes = t.takes || cmd.Forecast.TakesJobs()
 	t.buf = redcon.AppendArray(t.buf, len(args))
 	for _, a := range args {
 		t.buf = redcon.AppendBulk(t.buf, a)

@@ -37,8 +37,8 @@ func Forecasts() map[string]forecast.Step {
 		"bzmpop":     {Removes: true, Follow: followPopMany(2, parseSetSide)},
 		"lrem":       {Removes: true, Follow: followRem},
 		"ltrim":      {Removes: true, Follow: followTrim},
-		"del":        {Removes: true, Follow: followDel},
-		"unlink":     {Removes: true, Follow: followDel},
+		"del":        {Removes: true, WholeKeys: true, Follow: followDel},
+		"unlink":     {Removes: true, WholeKeys: true, Follow: followDel},
 	}
 }
 

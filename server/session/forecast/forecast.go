@@ -17,10 +17,14 @@ import (
 
 // Step is the part of a command in a dry run. It is zero if the command does not matter to additions.
 type Step struct {
-	Follow  Follow
-	Removes bool // it may end jobs, so it does not run if an addition is refused
-	Opaque  bool // it changes what queues accept in a way that a Forecast cannot follow
+	Follow    Follow
+	Removes   bool // it may end jobs, so it does not run if an addition is refused
+	WholeKeys bool // what it removes are the keys that it names
+	Opaque    bool // it changes what queues accept in a way that a Forecast cannot follow
 }
+
+// TakesJobs reports whether the command removes jobs from a queue, rather than the whole key.
+func (s *Step) TakesJobs() bool { return s.Removes && !s.WholeKeys }
 
 // Follow notes what a command would do. args have the full names of queues.
 type Follow func(f *Forecast, args [][]byte)
