@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/disqo/disqo/server/node/clock"
 	"github.com/disqo/disqo/store"
 )
 
@@ -115,7 +116,8 @@ const handOverMin = time.Second
 
 func (s *Server) stop() error {
 	defer s.Audit.Flush()
-	s.awaitLongWork() // no other node could take the lists over before, and until then this one serves them
+	longWorkEnd := s.Node.Waits.DeadlineIn(longWorkMax)
+	s.awaitLongWork(longWorkEnd) // no other node could take the lists over before, and until then this one serves them
 	maxWait := time.Duration(s.Config.Get().ShutdownTimeout) * time.Second
 	until := time.Now().Add(maxWait)
 	s.resign(until)
@@ -142,21 +144,21 @@ func (s *Server) stop() error {
 			s.Log.Warn("requests are still being executed; what they did is not answered; raise shutdown-timeout")
 		}
 	}
-	s.awaitLongWork()
+	s.awaitLongWork(longWorkEnd)
 	if maxWait > 0 {
 		s.handOver(max(time.Until(until), handOverMin))
 	}
 	return s.Close()
 }
 
-// longWorkMax is how long a stop waits for commands that go in steps, such as RENAME of a very long list.
+// longWorkMax is how long a stop waits in all for commands that go in steps, such as RENAME of a very long list.
 const longWorkMax = 10 * time.Minute
 
 // awaitLongWork keeps a clean stop from leaving half of a command behind.
-func (s *Server) awaitLongWork() {
+func (s *Server) awaitLongWork(end clock.Deadline) {
 	if s.Node.Shards.HasLongWork() {
 		s.Log.Info("waiting for a command on a very long list to finish before stopping")
-		s.Node.Waits.DeadlineIn(longWorkMax).Poll(func() bool { return !s.Node.Shards.HasLongWork() })
+		end.Poll(func() bool { return !s.Node.Shards.HasLongWork() })
 	}
 }
 
