@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"time"
 
 	"github.com/disqo/disqo/server/config"
 	"github.com/disqo/disqo/server/internal/arg"
@@ -22,6 +23,7 @@ type Rule struct {
 	counts  string                          // what a reply that is a number means
 	hasJobs bool                            // the reply has bodies, so only an error is quoted
 	routine bool                            // programs poll with it, so the reply 0 is not logged
+	acks    bool                            // workers remove single jobs with it, so the reply 1 is not logged either
 }
 
 // rules has the logged commands, by their original names.
@@ -43,6 +45,10 @@ var rules = map[string]*Rule{
 	"unlink":           {Name: "UNLINK", counts: "keys deleted", routine: true},
 	"expire":           {Name: "EXPIRE", counts: "keys deleted", routine: true, when: expiresAtOnce},
 	"pexpire":          {Name: "PEXPIRE", counts: "keys deleted", routine: true, when: expiresAtOnce},
+	"expireat":         {Name: "EXPIREAT", counts: "keys deleted", routine: true, when: expiresBy(time.Time.Unix)},
+	"pexpireat":        {Name: "PEXPIREAT", counts: "keys deleted", routine: true, when: expiresBy(time.Time.UnixMilli)},
+	"rename":           {Name: "RENAME"},
+	"lrem":             {Name: "LREM", counts: "elements deleted", routine: true, acks: true},
 	"ltrim":            {Name: "LTRIM"},
 	"zremrangebyrank":  {Name: "ZREMRANGEBYRANK", counts: "members deleted", routine: true},
 	"zremrangebyscore": {Name: "ZREMRANGEBYSCORE", counts: "members deleted", routine: true},
@@ -95,6 +101,14 @@ func expiresAtOnce(args [][]byte) bool {
 	return ok && n <= 0
 }
 
+// expiresBy returns the condition that an absolute time has come. inUnit converts to the command's unit.
+func expiresBy(inUnit func(time.Time) int64) func([][]byte) bool {
+	return func(args [][]byte) bool {
+		n, ok := arg.StrictInt(args[2])
+		return ok && n <= inUnit(time.Now())
+	}
+}
+
 func isImportedChunk(args [][]byte, i int) bool {
 	return !isOneOf(args[i], "DRYRUN", "ATMOSTONCE", "FORCE", "RECORDS")
 }
@@ -114,6 +128,9 @@ func (r *Rule) Covers(args [][]byte) bool { return r != nil && (r.when == nil ||
 func (r *Rule) Skips(reply []byte) bool {
 	if r.hides != nil {
 		return bytes.HasPrefix(reply, []byte("-"))
+	}
+	if r.acks && string(reply) == ":1\r\n" {
+		return true
 	}
 	return r.routine && string(reply) == ":0\r\n"
 }
