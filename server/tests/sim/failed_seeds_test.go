@@ -53,6 +53,7 @@ var failedSeeds = []failedGroup{
 	{"the check of QPURGE STATE saw only the old id of a moved job", Run, []uint64{1798844000000099}},
 	{"the check of a push expected a copy at a full node", Run, []uint64{1798844000000223}},
 	{"a pull missed the oldest job, which NEEDEARLIER was moving", onlyPart((*sim).compareProduction), []uint64{1798844000000368}},
+	{"the check of a drained cluster ignored the keys that FOR still kept", onlyPart((*sim).fillAndDrain), []uint64{1798844000000518}},
 }
 
 func TestFailedSeeds(t *testing.T) {

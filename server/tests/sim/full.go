@@ -22,6 +22,8 @@ const (
 	fullTasksMax = nodesMax * fullMemory / fullBodyMin // more cannot fit
 	fullNewsTime = 300                                 // until the nodes know which peers are full
 	fullStall    = 20 * second                         // the workers must make progress in this time
+
+	followUpKeySeconds = 5
 )
 
 // fullCluster has the cluster of these checks.
@@ -87,6 +89,9 @@ func (in *incident) run() {
 		setMaxMemory(in.procs, nodesMax*fullMemory)
 	}
 	in.awaitDrain()
+	if lowered {
+		in.awaitKeys()
+	}
 	for _, p := range in.procs {
 		reply := in.produce(p)
 		in.require(reopensCheck, !isRefusal(reply), "the queue is empty, but node %d replies %s", p.num, reply)
@@ -184,12 +189,21 @@ func (in *incident) awaitDrain() {
 	in.advance(in.now + fullNewsTime)
 }
 
+// awaitKeys waits for the end of the keys that FOR keeps for follow-ups. Those of an earlier incident can fill a lowered maxmemory.
+func (in *incident) awaitKeys() {
+	hasKeys := func(p *proc) bool { return p.node.Shards.MemoryParts().Keys > 0 }
+	if slices.ContainsFunc(in.procs, hasKeys) {
+		in.advance(in.now + (followUpKeySeconds+1)*second)
+	}
+	in.require(drainsCheck, !slices.ContainsFunc(in.procs, hasKeys), "keys remain after their time")
+}
+
 func (in *incident) require(check string, holds bool, format string, a ...any) {
 	if !in.counter.violates(check, nil, !holds) {
 		return
 	}
 	for _, p := range in.procs {
-		in.note("node %d has %d jobs, and uses %d of %d bytes", p.num, p.node.Shards.Jobs(), p.node.Shards.Used(), p.maxMemory)
+		in.note("node %d has %d jobs, and uses %d of %d bytes: %+v", p.num, p.node.Shards.Jobs(), p.node.Shards.Used(), p.maxMemory, p.node.Shards.MemoryParts())
 	}
 	in.fail(check, nil, "%s; %safter:\n%s", fmt.Sprintf(format, a...), in.describeLeaders(), strings.Join(in.log, "\n"))
 }

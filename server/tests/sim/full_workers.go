@@ -233,7 +233,7 @@ func followUp(queue string) program {
 			ackJob(c)
 			return
 		}
-		add := "ADDJOB " + queue + " $body" + secondStep + " 0 RETRY 2 FOLLOWUP UNIQUE $id FOR 5"
+		add := fmt.Sprintf("ADDJOB %s $body%s 0 RETRY 2 FOLLOWUP UNIQUE $id FOR %d", queue, secondStep, followUpKeySeconds)
 		if strings.Contains(c.in.add, oneCopy) { // more copies would multiply the backlog
 			add += oneCopy
 		}
