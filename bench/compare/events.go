@@ -44,6 +44,9 @@ func (e effect) left(jobs int) int {
 	return jobs
 }
 
+// removes reports whether the event deletes jobs. Then not even the clients of the backlog should wait.
+func (e effect) removes() bool { return e == keepsTenth || e == keepsNothing }
+
 // The goals.
 const (
 	pauseMax        = time.Second

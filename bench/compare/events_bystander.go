@@ -68,6 +68,15 @@ func listRound(c *respconn.Conn) error {
 	return err
 }
 
+// ownRound reads the backlog and its database. It changes nothing, so that the count at the end is exact.
+func (b *backlog) ownRound(c *respconn.Conn) error {
+	if _, err := c.Do(b.kind.count, b.key); err != nil {
+		return err
+	}
+	_, err := c.Do("DBSIZE")
+	return err
+}
+
 // pause waits for some time, or returns an error if ctx ends first.
 func pause(ctx context.Context, d time.Duration) error {
 	select {

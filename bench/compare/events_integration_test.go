@@ -19,6 +19,7 @@ func TestEventsRun(t *testing.T) {
 	require.Len(t, r, len(events))
 	for _, e := range r {
 		require.Equal(t, e.WantedCount, e.Count, e.Name)
+		require.Equal(t, e.WantedCount < e.Backlog, e.Own.Rounds > 0, e.Name)
 		require.Positive(t, min(e.Queue.Rounds, e.List.Rounds), e.Name)
 		require.Equal(t, e.Name == "queue: AOF rewrite", e.RateShare > 0, e.Name)
 	}

@@ -26,7 +26,7 @@ func (b *backlog) measure(ctx context.Context, e event) (r EventResult, err erro
 	ctx, cancel := context.WithTimeout(ctx, eventTimeout)
 	defer watching.Wait()
 	defer cancel()
-	var onQueue, onList Bystander
+	var onQueue, onList, onBacklog Bystander
 	for bystander, round := range map[*Bystander]func(*respconn.Conn) error{&onQueue: queueRound, &onList: listRound} {
 		c, err := b.connect(ctx, b.survivor, "0")
 		if err == nil {
@@ -37,10 +37,17 @@ func (b *backlog) measure(ctx context.Context, e event) (r EventResult, err erro
 		}
 		watching.Go(func() { bystander.watch(ctx, c, round) })
 	}
+	if e.effect.removes() {
+		c, err := b.connect(ctx, b.survivor, b.kind.database)
+		if err != nil {
+			return r, err
+		}
+		watching.Go(func() { onBacklog.watch(ctx, c, b.ownRound) })
+	}
 	err = b.follow(ctx, e, &r)
 	cancel()
 	watching.Wait()
-	r.Queue, r.List = onQueue, onList
+	r.Queue, r.List, r.Own = onQueue, onList, onBacklog
 	return r, err
 }
 

@@ -13,6 +13,7 @@ type EventResult struct {
 	Backlog       int           `json:"backlog"`
 	Queue         Bystander     `json:"queue_bystander"`
 	List          Bystander     `json:"list_bystander"`
+	Own           Bystander     `json:"backlog_client,omitzero"` // only if the event removes jobs
 	WaitMax       time.Duration `json:"wait_goal_ns"`
 	Took          time.Duration `json:"took_ns"`    // until the event was over for clients, and the backlog had the right count
 	Settled       time.Duration `json:"settled_ns"` // until the nodes were idle again
@@ -29,7 +30,10 @@ func (e EventResult) misses() (all []string) {
 	if e.longestWait() > e.WaitMax {
 		all = append(all, fmt.Sprintf("a bystander waited longer than %s", e.WaitMax))
 	}
-	if text := cmp.Or(e.Queue.FirstError, e.List.FirstError); text != "" {
+	if e.Own.Wait > e.WaitMax {
+		all = append(all, fmt.Sprintf("a client of the backlog waited longer than %s", e.WaitMax))
+	}
+	if text := cmp.Or(e.Queue.FirstError, e.List.FirstError, e.Own.FirstError); text != "" {
 		all = append(all, fmt.Sprintf("a bystander got the error %q", text))
 	}
 	if e.Count != e.WantedCount {
@@ -52,10 +56,14 @@ func (r EventReport) String() string {
 		return ""
 	}
 	var text strings.Builder
-	fmt.Fprintf(&text, "%9s %14s %13s %7s %8s %11s  %s\n", "backlog", "queue wait, s", "list wait, s", "errors", "took, s", "settled, s", "event")
+	fmt.Fprintf(&text, "%9s %14s %13s %12s %7s %8s %11s  %s\n", "backlog", "queue wait, s", "list wait, s", "own wait, s", "errors", "took, s", "settled, s", "event")
 	for _, e := range r {
-		fmt.Fprintf(&text, "%9d %14.2f %13.2f %7d %8.2f %11.2f  %s", e.Backlog, e.Queue.Wait.Seconds(), e.List.Wait.Seconds(),
-			e.Queue.Errors+e.List.Errors, e.Took.Seconds(), e.Settled.Seconds(), e.Name)
+		own := "-"
+		if e.Own.Rounds > 0 {
+			own = fmt.Sprintf("%.2f", e.Own.Wait.Seconds())
+		}
+		fmt.Fprintf(&text, "%9d %14.2f %13.2f %12s %7d %8.2f %11.2f  %s", e.Backlog, e.Queue.Wait.Seconds(), e.List.Wait.Seconds(),
+			own, e.Queue.Errors+e.List.Errors+e.Own.Errors, e.Took.Seconds(), e.Settled.Seconds(), e.Name)
 		if e.RateShare > 0 {
 			fmt.Fprintf(&text, " (clients keep %.0f%% of their rate)", 100*e.RateShare)
 		}

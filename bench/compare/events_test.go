@@ -16,6 +16,7 @@ func TestEventsNameMissedGoals(t *testing.T) {
 		"waited longer than 1s":        {List: Bystander{Wait: 2 * time.Second}, WaitMax: time.Second},
 		`got the error "NOREPL"`:       {Queue: Bystander{Errors: 1, FirstError: "NOREPL"}},
 		"4 jobs are left instead of 5": {Count: 4, WantedCount: 5},
+		"of the backlog waited":        {Own: Bystander{Wait: 2 * time.Second}, WaitMax: time.Second},
 		"the leader changed":           {LeaderChanged: true},
 		"less than 50% of their rate":  {RateShare: 0.2},
 	} {

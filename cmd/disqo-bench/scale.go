@@ -24,7 +24,8 @@ With -events, it measures instead how long the clients of a small queue and a sm
 something happens to a large backlog. Three nodes have an AOF; the rewrite uses one node with
 procs 1. It fails if such a client gets an error or waits over 1 s (3 s after a kill), if the count
 of the backlog is wrong, if a running leader is replaced, or if the rewrite leaves clients less than
-half of their rate. Only -server, -dir, -backlogs and -json apply. The events are:
+half of their rate. During a removal, the same goals apply to a client that reads the backlog
+("own wait"). Only -server, -dir, -backlogs and -json apply. The events are:
 
   `+strings.Join(compare.EventNames(), "\n  "), stderr)
 	f.StringVar(&o.Server, "server", "./disqo", "disqo's binary")
