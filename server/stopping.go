@@ -156,9 +156,10 @@ const longWorkMax = 10 * time.Minute
 
 // awaitLongWork keeps a clean stop from leaving half of a command behind.
 func (s *Server) awaitLongWork(end clock.Deadline) {
-	if s.Node.Shards.HasLongWork() {
+	done := func() bool { return !s.Node.Shards.HasLongWork() && !s.Node.Shards.IsRemoving() }
+	if !done() {
 		s.Log.Info("waiting for a command on a very long list to finish before stopping")
-		end.Poll(func() bool { return !s.Node.Shards.HasLongWork() })
+		end.Poll(done)
 	}
 }
 

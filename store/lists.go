@@ -31,9 +31,9 @@ func (s *Shard) SetExpiry(now int64, name []byte, at int64, fx *Effects) {
 	s.layers.SetExpiry(now, name, at, fx)
 }
 
-// ExpireShortLists deletes up to n jobs of lists whose time has come, and reports whether more are due. See [protocol.Shard.ExpireShortLists].
-func (s *Shard) ExpireShortLists(now int64, n int, fx *Effects) (more bool) {
-	return s.layers.ExpireShortLists(now, n, fx)
+// ExpireLists deletes up to n jobs of lists whose time has come, and reports whether more are due. See [protocol.Shard.ExpireLists].
+func (s *Shard) ExpireLists(now int64, n int, fx *Effects) (more bool) {
+	return s.layers.ExpireLists(now, n, fx)
 }
 
 // Insert adds one element in a gap of a list. See [protocol.Shard.Insert].
@@ -97,7 +97,7 @@ func (s *Shard) RemoveMembers(now int64, name []byte, members [][]byte, fx *Effe
 // Spread returns the shifts that make space in a gap. See [queues.Registry.Spread].
 func (s *Shard) Spread(name []byte, g Gap) []Shift { return s.layers.Spread(name, g) }
 
-// NextExpiry returns from when on a command must call ExpireShortLists first, in milliseconds; 0: never.
+// NextExpiry returns from when on a command must call ExpireLists first, in milliseconds; 0: never.
 func (s *Shard) NextExpiry() int64 { return s.layers.NextUnseenExpiry() }
 
 // ExpiresAt returns when a list expires, in milliseconds; 0 if it does not, or has no queued job.

@@ -50,17 +50,6 @@ func (s *Shard) Measure(p *Snapshot, n, maxBytes int) (jobs, bytes int) {
 	return s.layers.Measure(p, n, maxBytes)
 }
 
-// SweepJobs is how many jobs RemoveNext should get after PrepareSweep.
-const SweepJobs = queues.SweepJobs
-
-// PrepareSweep reports whether a Snapshot is deleted faster in large parts, and reorders it if so.
-func (s *Shard) PrepareSweep(p *Snapshot) bool { return s.layers.PrepareSweep(p) }
-
-// RemoveNext deletes up to n of the next jobs of a Snapshot.
-func (s *Shard) RemoveNext(now int64, p *Snapshot, n int, fx *Effects) {
-	s.layers.RemoveNext(now, p, n, fx)
-}
-
 // RenameNext moves the next n jobs of a Snapshot to another list. See [protocol.RenameNext].
 func RenameNext(now int64, from, to *Shard, m *Move, p *Snapshot, n int, fx *Effects) error {
 	return protocol.RenameNext(now, &from.layers, &to.layers, m, p, n, fx)

@@ -49,7 +49,9 @@ func (s *Session) Atomically(lists [][]byte, writes bool, do func()) {
 		}
 		defer s.endTxLock()
 	}
+	at := len(s.Reply.B)
 	do()
+	s.awaitRemovals(at)
 }
 
 // AtomicallyAmong is Atomically for a command that finds its lists itself. It must use only those for whose full names uses is true.

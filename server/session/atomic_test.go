@@ -42,7 +42,7 @@ func TestLongTransactionRemovesNothingUnread(t *testing.T) {
 			}
 			n.onPause = func() { require.Equal(t, ":1\r\n", n.another().do("ACKJOB "+ids[row.ackedIn])) }
 			replies := n.do("EXEC")
-			require.Equal(t, row.left, oneLine(n.do("LRANGE q 0 -1")))
+			require.Equal(t, row.left, oneLine(n.another().do("LRANGE q 0 -1")))
 			require.Equal(t, strings.Contains(row.left, "b"), strings.Contains(replies, "not executed"))
 		})
 	}

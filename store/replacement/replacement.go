@@ -9,13 +9,14 @@ import (
 	"github.com/disqo/disqo/store/jobid"
 )
 
-// Replacement belongs to one goroutine until Close. NoteSafe and Closed may be called from any.
+// Replacement belongs to one goroutine until Close. NoteSafe, IsSafe and Closed may be called from any.
 type Replacement struct {
 	AllCopies bool // an addition is safe only with REPLICATE copies; set it before Await
 
 	removed []jobid.ID   // only the owner appends, until Close
 	unsafe  atomic.Int64 // additions that lack copies, and one more until Close
 	closed  atomic.Bool
+	watched bool
 
 	// earlier has the Replacements that wait for this one, because it has removed a job of theirs that no other node holds.
 	earlier []*Replacement
@@ -46,6 +47,12 @@ func (r *Replacement) Removals() int { return len(r.removed) }
 // Inherit takes the place of an addition that closed Replacements wait for. It must not be called after Close.
 func (r *Replacement) Inherit(earlier []*Replacement) { r.earlier = append(r.earlier, earlier...) }
 
+// Watch says that removals wait for IsSafe. It must not be called after Close.
+func (r *Replacement) Watch() { r.watched = true }
+
+// IsSafe reports whether a watched Replacement is closed, and all its additions are safe.
+func (r *Replacement) IsSafe() bool { return r.unsafe.Load() == 0 }
+
 // Closed reports whether Close was called.
 func (r *Replacement) Closed() bool { return r.closed.Load() }
 
@@ -69,7 +76,7 @@ func (r *Replacement) skipRelays() {
 		} else {
 			e.unsafe.Add(-1) // it needs to wait only once
 		}
-		if len(e.removed) == 0 && e.unsafe.Load() == 1 {
+		if len(e.removed) == 0 && !e.watched && e.unsafe.Load() == 1 {
 			todo, e.earlier = append(todo, e.earlier...), nil
 			waits[e] = -1
 		}

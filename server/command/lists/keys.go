@@ -66,6 +66,7 @@ func Flush(all bool) func(*session.Session, [][]byte) {
 			if !all {
 				prefix = string(s.Access.FullName(nil))
 			}
+			s.Node.Shards.RelyOnAllRemovals(deletes)
 			s.Node.Shards.ListsWith([]string{prefix}, func(full string) bool {
 				if deletes(full) {
 					lists = append(lists, []byte(full))

@@ -168,6 +168,8 @@ func (l *Leader) taskStep(t *task, passes, sends bool) (done, worked bool) {
 		l.nameQueues(t)
 	case l.running.Load() > 0, l.shards.HasLongWork(): // this node has just resigned or joined, and a command still runs
 		return false, false
+	case l.shards.IsRemovingFrom(func(queue string) bool { return t.question.Stage.Covers([]byte(queue)) }): // the leader would show the rest
+		return false, false
 	case t.shard == 0 && t.pos == 0 && l.clock.Now() < t.askedAt+transitWait && l.shards.Withholds(): // the leader would queue those jobs again
 		return false, false
 	case !t.question.Stage.IsFirst() && !l.peers.HaveRoom(nodeset.Of(t.from)): // commands for the queues of earlier stages share the link

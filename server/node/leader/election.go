@@ -90,7 +90,7 @@ func (l *Leader) elect(now int64, old *store.View, d *peers.Draft) (changed bool
 func (l *Leader) electionFacts(now int64, v *store.View) election.Facts {
 	f := election.Facts{Now: now, ID: l.peers.Self.NodeID(), Zone: l.peers.Bus.Zone, Fitness: l.fitness(now, v), Slow: l.stalls.Slow(now), Members: len(l.members)}
 	l.candidates = slices.Grow(l.candidates, len(l.members))
-	f.Peers, f.Busy = l.candidates, l.shards.HasLongWork()
+	f.Peers, f.Busy = l.candidates, l.shards.HasLongWork() || l.shards.IsRemoving()
 	if l.peers.Links != nil {
 		f.Timeout = l.peers.Bus.Timeout().Milliseconds()
 	}

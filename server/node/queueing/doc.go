@@ -12,7 +12,7 @@
 //	idle.go           remove queues that nobody uses
 //	lists.go          use a queue as a list of Redis
 //	list_edit.go      change the middle of a list
-//	list_removal.go   delete elements, in steps if they are very many
+//	list_removal.go   delete elements, or leave that to the timers if they are very many
 //	list_expiry.go    when a list expires
 //	list_repeats.go   a repeated push adds nothing
 //	moves.go          move a job to another queue

@@ -63,8 +63,9 @@ func (qs *Queues) Rename(from, to []byte) error {
 	if err := qs.planRename(from, to, moved, replaced); err != nil {
 		return err
 	}
+	qs.shards.RelyOnRemovals(from)
 	jobs := qs.snapshot(from, store.Run{Count: int(moved.Jobs)})
-	err := qs.empty(to)
+	err := qs.empty(to, byCommand)
 	if err == nil {
 		err = qs.moveAll(from, to, jobs)
 	}

@@ -8,8 +8,16 @@ import (
 
 // SetExpiry sets when a list expires, in milliseconds of the node's clock; 0: never. It needs a TxLock.
 func (qs *Queues) SetExpiry(name []byte, at int64) error {
-	return qs.shards.Apply(qs.shards.ByQueue(name), shards.Reservation{Bytes: shards.ChangeSize + len(name), Class: aof.Urgent}, nil,
-		func(s *store.Shard, now int64, fx *store.Effects) { s.SetExpiry(now, name, at, fx) })
+	storedLater := false
+	err := qs.shards.Apply(qs.shards.ByQueue(name), shards.Reservation{Bytes: shards.ChangeSize + len(name), Class: aof.Urgent}, nil,
+		func(s *store.Shard, now int64, fx *store.Effects) {
+			s.SetExpiry(now, name, at, fx)
+			storedLater = at != 0 && s.HasPassedExpiry(name)
+		})
+	if storedLater {
+		qs.shards.RelyOnRemovals(name)
+	}
+	return err
 }
 
 // ExpireLists deletes the lists whose time has come. The timers do that too, but a command must not see one a moment later.
@@ -21,7 +29,7 @@ func (qs *Queues) ExpireLists() {
 	now := qs.clock.Now()
 	for _, sh := range qs.shards.All() {
 		if at := sh.NextExpiry(); at != 0 && at <= now {
-			_ = qs.shards.Apply(sh, shards.ForJobs(listBatch), &shards.AOFPos{}, func(s *store.Shard, now int64, fx *store.Effects) { s.ExpireShortLists(now, listBatch, fx) })
+			_ = qs.shards.Apply(sh, shards.ForJobs(listBatch), &shards.AOFPos{}, func(s *store.Shard, now int64, fx *store.Effects) { s.ExpireLists(now, listBatch, fx) })
 		}
 	}
 }

@@ -1,30 +1,38 @@
 package queueing
 
 import (
-	"cmp"
-	"slices"
-
 	"github.com/disqo/disqo/aof"
 	"github.com/disqo/disqo/server/node/shards"
 	"github.com/disqo/disqo/store"
 )
 
-// The methods in this file delete elements of lists and sorted sets. They need a TxLock, which goes in steps if the elements are very many.
+// The methods in this file delete elements of lists and sorted sets. They need a TxLock. If the elements are many, the reply must wait
+// for shards.TakeRemovals.
+
+// deleter says who deletes the elements that a command takes out of their list.
+type deleter bool
+
+const (
+	byCommand deleter = false
+	byTimers  deleter = true // they are too many for one batch of the AOF
+)
 
 // Trim deletes so many jobs at the left and at the right end of a list.
 func (qs *Queues) Trim(name []byte, left, right int) error {
-	if err := qs.planRemoval(name, left+right); err != nil {
+	by, err := qs.planRemoval(name, left+right)
+	if err != nil {
 		return err
 	}
-	return qs.removeRuns(name, store.Run{Side: store.Left, Count: left}, store.Run{Side: store.Right, Count: right})
+	return qs.removeRuns(name, by, store.Run{Side: store.Left, Count: left}, store.Run{Side: store.Right, Count: right})
 }
 
 // RemoveRanks deletes n members of a sorted set, from a rank on. They must exist.
 func (qs *Queues) RemoveRanks(name []byte, from, n int) error {
-	if err := qs.planRemoval(name, n); err != nil {
+	by, err := qs.planRemoval(name, n)
+	if err != nil {
 		return err
 	}
-	return qs.removeRuns(name, store.Run{Side: store.Lowest, From: from, Count: n}, store.Run{})
+	return qs.removeRuns(name, by, store.Run{Side: store.Lowest, From: from, Count: n}, store.Run{})
 }
 
 // comparesPerChange is about how many jobs can be compared in the time that it takes to delete one.
@@ -42,7 +50,7 @@ func (qs *Queues) RemoveEqual(name, body []byte, side store.Side, most int) (del
 	if incomplete || len(found) > qs.shards.StepJobs() {
 		return qs.removeEqualInSteps(name, body, side, most)
 	}
-	if err := qs.planRemoval(name, len(found)); err != nil {
+	if _, err := qs.planRemoval(name, len(found)); err != nil {
 		return 0, err
 	}
 	return len(found), qs.removeAt(name, len(found), func(i int) (store.Side, int) { return side, found[i] })
@@ -59,10 +67,11 @@ func (qs *Queues) removeEqualInSteps(name, body []byte, side store.Side, most in
 		}
 	}
 	deleted = jobs.Len()
-	if err := qs.planRemoval(name, deleted); err != nil {
+	by, err := qs.planRemoval(name, deleted)
+	if err != nil || deleted == 0 {
 		return 0, err
 	}
-	return deleted, qs.removeAll(name, jobs)
+	return deleted, qs.removeAll(name, by, jobs)
 }
 
 // DeleteLists deletes all queued jobs of some lists, and returns how many of the lists had any.
@@ -74,50 +83,47 @@ func (qs *Queues) DeleteLists(names [][]byte) (deleted int, err error) {
 			jobs, bytes = jobs+length, bytes+length*qs.removalSize(name)
 		}
 	}
-	if err := qs.plan(jobs, bytes, aof.Urgent); err != nil {
+	by, err := qs.plan(jobs, bytes)
+	if err != nil {
 		return 0, err
 	}
-	if qs.shards.IsLong() { // after a flush, a short list need not wait for the long ones
-		names = slices.Clone(names)
-		slices.SortStableFunc(names, func(a, b []byte) int { return cmp.Compare(lengths[string(a)], lengths[string(b)]) })
-		qs.shards.LockFurther(names)
-	}
 	for i := 0; i < len(names) && err == nil; i++ {
-		err = qs.deleteList(names[i])
-		qs.shards.UnlockFurther(names[i])
+		err = qs.deleteList(names[i], by)
 	}
 	return len(lengths), err
 }
 
-func (qs *Queues) deleteList(name []byte) error {
+func (qs *Queues) deleteList(name []byte, by deleter) error {
 	if qs.shards.ExpiresAt(name) != 0 { // jobs that return to the list must not inherit the time
 		if err := qs.SetExpiry(name, 0); err != nil {
 			return err
 		}
 	}
-	return qs.empty(name)
+	return qs.empty(name, by)
 }
 
-// plan announces changes to the TxLock. It reserves their space in the AOF, up to AtomicAOFBytes, so that a command is refused before
-// it has changed anything.
-func (qs *Queues) plan(jobs, bytes int, class aof.Class) error {
-	err := qs.shards.Reserve(shards.Reservation{Bytes: min(bytes, shards.AtomicAOFBytes), Class: class})
-	if err == nil {
-		qs.shards.Plan(jobs, bytes)
+// plan announces removals to the TxLock, if they fit its batch. It reserves their space in the AOF, up to AtomicAOFBytes, so that a command
+// is refused before it has changed anything.
+func (qs *Queues) plan(jobs, bytes int) (deleter, error) {
+	err := qs.shards.Reserve(shards.Reservation{Bytes: min(bytes, shards.AtomicAOFBytes), Class: aof.Urgent})
+	if err != nil || !qs.shards.FitsBatch(jobs, bytes) {
+		return byTimers, err
 	}
-	return err
+	qs.shards.Plan(jobs, bytes)
+	return byCommand, nil
 }
 
-func (qs *Queues) planRemoval(name []byte, jobs int) error {
-	return qs.plan(jobs, jobs*qs.removalSize(name), aof.Urgent)
+func (qs *Queues) planRemoval(name []byte, jobs int) (deleter, error) {
+	return qs.plan(jobs, jobs*qs.removalSize(name))
 }
 
 // removeRuns deletes two runs, which may be empty. The first must not lie between the second and its end of the list.
-func (qs *Queues) removeRuns(name []byte, first, second store.Run) error {
+func (qs *Queues) removeRuns(name []byte, by deleter, first, second store.Run) error {
 	count := first.Count + second.Count
-	if count > 0 && qs.shards.IsLarge() {
-		return qs.removeAll(name, qs.snapshot(name, first, second))
+	if many := by == byTimers || qs.shards.IsLarge(); many && count > 0 {
+		return qs.removeAll(name, by, qs.snapshot(name, first, second))
 	}
+	qs.shards.RelyOnRemovals(name) // the runs would cover their jobs if a failover brought those back
 	return qs.removeAt(name, count, func(i int) (store.Side, int) {
 		if i < first.Count {
 			return first.Side, first.From
@@ -142,18 +148,16 @@ func (qs *Queues) removeAt(name []byte, count int, position func(i int) (store.S
 }
 
 // removeAll deletes the jobs of a snapshot.
-func (qs *Queues) removeAll(name []byte, jobs *store.Snapshot) (err error) {
-	sh, step := qs.shards.ByQueue(name), qs.shards.StepJobs()
-	sh.Read(func(s *store.Shard) {
-		if !qs.shards.IsLong() && s.PrepareSweep(jobs) {
-			step = store.SweepJobs
-		}
-	})
-	for jobs.Len() > 0 && err == nil {
-		n := min(jobs.Len(), step)
+func (qs *Queues) removeAll(name []byte, by deleter, jobs *store.Snapshot) (err error) {
+	sh, left := qs.shards.ByQueue(name), jobs.Len()
+	var r *store.Removal
+	qs.shards.ApplyUnlogged(sh, func(s *store.Shard, now int64, fx *store.Effects) { r = s.BeginRemoval(now, jobs, fx) })
+	for by == byCommand && left > 0 && err == nil {
+		n := min(left, qs.shards.StepJobs())
 		err = qs.shards.Step(sh, sh, n, shards.Reservation{Bytes: n * qs.removalSize(name), Class: aof.Urgent},
-			func(s, _ *store.Shard, now int64, fx *store.Effects) { s.RemoveNext(now, jobs, n, fx) })
+			func(s, _ *store.Shard, now int64, fx *store.Effects) { left = s.RemoveNext(now, r, n, fx) })
 	}
+	qs.shards.RelyOnRemovals(name)
 	return err
 }
 
@@ -164,9 +168,9 @@ func (qs *Queues) snapshot(name []byte, runs ...store.Run) (jobs *store.Snapshot
 }
 
 // empty deletes all queued jobs of a list. The removal must be planned.
-func (qs *Queues) empty(name []byte) error {
+func (qs *Queues) empty(name []byte, by deleter) error {
 	all := store.Run{Count: qs.shards.QueueLen(name)} // the order of delivery is the fastest
-	return qs.removeRuns(name, all, store.Run{})
+	return qs.removeRuns(name, by, all, store.Run{})
 }
 
 // removalSize returns what the removal of an element usually writes to the AOF, in bytes.

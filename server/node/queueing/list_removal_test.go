@@ -57,8 +57,25 @@ func elements(n *node.Node, list []byte) (bodies []string) {
 	return bodies
 }
 
-// atomically runs do in a TxLock of some lists, or like a flush if there are none.
+// atomically runs do in a TxLock of some lists, or like a flush if there are none. It returns when a client would get its reply.
 func atomically(n *node.Node, do func(*queueing.Queues) error, lists ...[]byte) error {
+	removals, err := withoutWaiting(n, do, lists...)
+	return errors.Join(err, awaitRemovals(n, removals))
+}
+
+func awaitRemovals(n *node.Node, left shards.Removals) (err error) {
+	ended := n.Waits.DeadlineIn(time.Minute).Poll(func() bool {
+		left, err = n.Shards.CheckRemovals(left)
+		return left == nil || err != nil
+	})
+	if !ended {
+		return errors.New("the removal does not end")
+	}
+	return err
+}
+
+// withoutWaiting is the part of atomically that has the TxLock.
+func withoutWaiting(n *node.Node, do func(*queueing.Queues) error, lists ...[]byte) (shards.Removals, error) {
 	h := n.NewTxLock()
 	for _, name := range lists {
 		h.Include(name)
@@ -68,10 +85,11 @@ func atomically(n *node.Node, do func(*queueing.Queues) error, lists ...[]byte) 
 	}
 	held, err := h.Begin(true)
 	if err != nil {
-		return err
+		return nil, err
 	}
 	defer h.End(&shards.AOFPos{})
-	return do(&held.Queues)
+	err = do(&held.Queues)
+	return held.Shards.TakeRemovals(), err
 }
 
 // oneShard starts a node in virtual time, whose queues all share a shard.
@@ -101,9 +119,7 @@ func TestOnlyItsQueuesWaitForLongWork(t *testing.T) {
 		do           func(*queueing.Queues) error
 		big, renamed []string
 	}{
-		"delete": {deleteBig, nil, []string{"old"}},
 		"rename": {renameBig, nil, numbers(0, 300)},
-		"trim":   {func(qs *queueing.Queues) error { return qs.Trim(big, 100, 190) }, numbers(100, 110), []string{"old"}},
 		"remove": {func(qs *queueing.Queues) error {
 			_, err := qs.RemoveEqual(big, []byte("0"), store.Right, 5)
 			return err
@@ -181,11 +197,11 @@ func TestLaterCommandSparesJobThatReturns(t *testing.T) {
 		mustPush(t, n, short, "seen")
 		work := begin(func() error {
 			return atomically(n, func(qs *queueing.Queues) error {
-				bigErr := deleteBig(qs)
+				bigErr := qs.Rename(big, []byte("aside"))
 				_, moveErr := qs.Move(&store.Move{From: renamed, To: short, Side: store.Left, ToSide: store.Right}, func(*store.Job) {}, nil)
 				_, shortErr := qs.DeleteLists([][]byte{short})
 				return errors.Join(bigErr, moveErr, shortErr)
-			}, big, short, renamed)
+			}, big, short, renamed, []byte("aside"))
 		})
 		_, err := nodetest.RunHere(n, wire.OpNack, &id, &shards.AOFPos{})
 		require.NoError(t, err)
@@ -210,7 +226,7 @@ func TestWaiterIsServedAfterTheLastStep(t *testing.T) {
 	})
 }
 
-// An element that is pushed after a flush must not be moved to a list that the flush has yet to empty.
+// An element that is pushed after a RENAME must not be moved to a list that the RENAME has yet to empty.
 func TestMoveWaitsForItsTarget(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
@@ -224,10 +240,7 @@ func TestMoveWaitsForItsTarget(t *testing.T) {
 		_, err = n.Queues.Block([][]byte{short}, store.FetchOptions{Side: m.Side, Move: m}, w)
 		require.NoError(t, err)
 		work := begin(func() error {
-			return atomically(n, func(qs *queueing.Queues) error {
-				_, err := qs.DeleteLists([][]byte{big, renamed})
-				return err
-			})
+			return atomically(n, renameBig, big, renamed)
 		})
 		mustPush(t, n, short, "new")
 		require.NoError(t, <-work)
@@ -235,7 +248,7 @@ func TestMoveWaitsForItsTarget(t *testing.T) {
 	})
 }
 
-func TestFlushFreesShortListsFirst(t *testing.T) {
+func TestFlushFreesListsAtOnce(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		n := oneShard(t)
@@ -268,7 +281,8 @@ func TestLongListExpiresInSteps(t *testing.T) {
 		n.Queues.ExpireLists()
 		mustPush(t, n, short, "new")
 		require.Equal(t, []string{"new"}, elements(n, short))
-		require.Positive(t, n.Shards.QueueLen(big))
+		require.Zero(t, n.Shards.QueueLen(big))
+		require.True(t, n.Shards.IsRemoving())
 		mustPush(t, n, big, "new")
 		require.Equal(t, []string{"new"}, elements(n, big))
 		require.Zero(t, n.Shards.ExpiresAt(big))
@@ -331,34 +345,30 @@ func TestStepsKeepBatchesWhole(t *testing.T) {
 func TestStepsKeepPaceWithHolders(t *testing.T) {
 	t.Parallel()
 	const length, step = 100, 2
-	for name, do := range map[string]func(*queueing.Queues) error{"delete": deleteBig, "rename": renameBig} {
-		t.Run(name, func(t *testing.T) {
-			c, leader, followers := nodetest.WaitingCluster(t)
-			leader.Shards.SetStep(step)
-			mustPush(t, leader.Node, big, numbers(0, length)...)
-			c.Run(time.Second)
+	c, leader, followers := nodetest.WaitingCluster(t)
+	leader.Shards.SetStep(step)
+	mustPush(t, leader.Node, big, numbers(0, length)...)
+	c.Run(time.Second)
 
-			silent, began := followers[0], c.Now
-			receive := silent.Receive
-			var unread []func()
-			silent.Receive = func(from nodeset.ID, session uint64, typ byte, payloads ...[]byte) {
-				unread = append(unread, func() { receive(from, session, typ, payloads...) })
-			}
-			c.OnWait = func() {
-				if c.Now < began+1500 {
-					require.GreaterOrEqual(t, leader.Shards.QueueLen(big), length-4*step)
-				}
-			}
-			require.NoError(t, atomically(leader.Node, do, big, renamed))
-			require.Less(t, c.Now, began+6000)
+	silent, began := followers[0], c.Now
+	receive := silent.Receive
+	var unread []func()
+	silent.Receive = func(from nodeset.ID, session uint64, typ byte, payloads ...[]byte) {
+		unread = append(unread, func() { receive(from, session, typ, payloads...) })
+	}
+	c.OnWait = func() {
+		if c.Now < began+1500 {
+			require.GreaterOrEqual(t, leader.Shards.QueueLen(big), length-4*step)
+		}
+	}
+	require.NoError(t, atomically(leader.Node, renameBig, big, renamed))
+	require.Less(t, c.Now, began+6000)
 
-			silent.Receive, c.Wire = receive, slices.Concat(unread, c.Wire)
-			c.Run(10 * time.Second)
-			require.Empty(t, elements(leader.Node, big))
-			for _, m := range c.Nodes {
-				require.Equal(t, leader.Shards.QueueLen(renamed), m.Shards.Jobs())
-				require.NoError(t, m.Shards.Verify(true))
-			}
-		})
+	silent.Receive, c.Wire = receive, slices.Concat(unread, c.Wire)
+	c.Run(10 * time.Second)
+	require.Empty(t, elements(leader.Node, big))
+	for _, m := range c.Nodes {
+		require.Equal(t, leader.Shards.QueueLen(renamed), m.Shards.Jobs())
+		require.NoError(t, m.Shards.Verify(true))
 	}
 }

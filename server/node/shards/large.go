@@ -9,7 +9,8 @@ import (
 )
 
 // A TxLock may fit one batch of the AOF, and yet have so many messages that they would hold up the links. Such a large one keeps its shards
-// only for the changes at this node. After the batch it becomes a long one (steps.go), whose steps tell the other holders.
+// only for the changes at this node. If it has moved jobs, it then becomes a long one (steps.go), whose steps tell the other holders.
+// The timers tell them of deleted jobs (removals.go).
 
 // largeSteps is how many steps' worth of jobs make a TxLock large. A long one has as many on their way.
 const largeSteps = 4
@@ -40,7 +41,7 @@ func (ss *Shards) KeepOrderFor(queue []byte) {
 // endDeferring keeps the jobs that have ended since BeginDeferring. The shard's lock is held.
 func (p *stepping) endDeferring(sh *Shard) {
 	for jobs := range slices.Chunk(sh.store.EndDeferring(), store.StepJobs) {
-		p.deferred, p.deferredJobs = append(p.deferred, deferredStep{sh, jobs}), p.deferredJobs+len(jobs)
+		p.deferred = append(p.deferred, deferredStep{sh, jobs})
 	}
 }
 

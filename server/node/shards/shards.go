@@ -96,24 +96,25 @@ func (ss *Shards) Observe(o store.Observer) {
 
 // Shard is a shard of the store with its lock.
 type Shard struct {
-	number       int
-	gate         sync.Mutex // locked by a TxLock, and by those who had to wait for one; taken before mu
-	mu           sync.Mutex
-	txLocked     bool // only the TxLock that has the gate may change the shard; under mu
-	store        *store.Shard
-	fx           store.Effects // reused; under mu
-	frame        []byte        // buffer for messages, reused; under mu
-	nextTimer    atomic.Int64  // when the next timer of the shard ends, or never
-	used         atomic.Int64  // bytes of its jobs and queues
-	finished     finishedUse
-	nextExpiry   atomic.Int64 // when the next list expires; 0: none does
-	hasLists     atomic.Bool  // see store.Shard.HasLists
-	hasMisplaced atomic.Bool
-	minority     bool     // that of the view of the last change; under mu
-	verified     bool     // Verify has passed, and nobody has had the store since; under mu
-	changedAt    int64    // when the last change began; under mu
-	usedAtMost   int64    // its part of state.usedAtMost; under mu
-	_            [64]byte // keeps the locks of two shards in different cache lines
+	number          int
+	gate            sync.Mutex // locked by a TxLock, and by those who had to wait for one; taken before mu
+	mu              sync.Mutex
+	txLocked        bool // only the TxLock that has the gate may change the shard; under mu
+	store           *store.Shard
+	fx              store.Effects // reused; under mu
+	frame           []byte        // buffer for messages, reused; under mu
+	nextTimer       atomic.Int64  // when the next timer of the shard ends, or never
+	used            atomic.Int64  // bytes of its jobs and queues
+	finished        finishedUse
+	nextRemovalStep atomic.Int64
+	nextExpiry      atomic.Int64 // when the next list expires; 0: none does
+	hasLists        atomic.Bool  // see store.Shard.HasLists
+	hasMisplaced    atomic.Bool
+	minority        bool     // that of the view of the last change; under mu
+	verified        bool     // Verify has passed, and nobody has had the store since; under mu
+	changedAt       int64    // when the last change began; under mu
+	usedAtMost      int64    // its part of state.usedAtMost; under mu
+	_               [64]byte // keeps the locks of two shards in different cache lines
 }
 
 // ByHash returns the shard of all queues and jobs with that hash16.
@@ -164,6 +165,9 @@ func (ss *Shards) noteLists(sh *Shard) {
 	}
 	if has := sh.store.HasMisplaced(); has != sh.hasMisplaced.Load() {
 		sh.hasMisplaced.Store(has)
+	}
+	if at := sh.store.NextRemovalStep(); at != sh.nextRemovalStep.Load() {
+		sh.nextRemovalStep.Store(at)
 	}
 	if at, was := sh.store.NextExpiry(), sh.nextExpiry.Load(); at != was {
 		sh.nextExpiry.Store(at)

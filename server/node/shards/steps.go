@@ -26,20 +26,26 @@ type stepping struct {
 	jobs, bytes int      // that it has planned to change, and to write to the AOF
 	long        bool     // its changes are steps
 	locked      bool     // it has locked its queues
-	extra       [][]byte // further queues that it has locked; see LockFurther
 	shards      []*Shard // in which it has taken steps
 	unpaused    int      // jobs that it has changed since its last pause
 
 	deferred     []deferredStep // see large.go
 	deferredJobs int
 	inOrder      bool // it defers no more
+
+	removals Removals // see TakeRemovals
 }
 
 // longSteps is how many steps' worth of jobs make work long, if the AOF does not need it to be one batch.
 const longSteps = 16
 
 // SetStep lets each TxLock for more than so many jobs go in steps of that size; 0 restores the default. It is for simulators and tests.
-func (ss *Shards) SetStep(jobs int) { ss.long.step.Store(int64(jobs)) }
+func (ss *Shards) SetStep(jobs int) {
+	ss.long.step.Store(int64(jobs))
+	for _, sh := range ss.all {
+		sh.Read(func(s *store.Shard) { s.SetJobsPerStep(jobs) })
+	}
+}
 
 // StepJobs returns how many jobs a step changes.
 func (ss *Shards) StepJobs() int { return cmp.Or(int(ss.long.step.Load()), store.StepJobs) }
@@ -50,22 +56,28 @@ func (ss *Shards) HasLongWork() bool { return ss.long.running.Load() != 0 }
 // Plan is called before the owner of a TxLock changes some jobs, which takes so many bytes in the AOF. If IsLarge is true afterwards,
 // the owner must use a store.Snapshot and Step.
 func (ss *Shards) Plan(jobs, bytes int) {
-	h, step := ss.txLock, int(ss.long.step.Load())
+	h := ss.txLock
 	p := &h.steps
+	p.long = !ss.FitsBatch(jobs, bytes)
 	p.jobs, p.bytes = p.jobs+jobs, p.bytes+bytes
-	switch {
-	case p.long:
-	case step != 0:
-		p.long = p.jobs > max(step, int(ss.long.batch.Load()))
-	case h.journal == nil && p.jobs > longSteps*store.StepJobs:
-		p.long = true
-	default:
-		p.long = p.bytes > AtomicAOFBytes
-	}
 	if p.long {
 		h.lockQueues()
 	} else if h.journal != nil && ss.IsLarge() {
 		h.fx.Journal.Expect(jobs, bytes)
+	}
+}
+
+// FitsBatch reports whether the TxLock would not be long after such a Plan.
+func (ss *Shards) FitsBatch(jobs, bytes int) bool {
+	switch p, step := &ss.txLock.steps, int(ss.long.step.Load()); {
+	case p.long:
+		return false
+	case step != 0:
+		return p.jobs+jobs <= max(step, int(ss.long.batch.Load()))
+	case ss.txLock.journal == nil && p.jobs+jobs > longSteps*store.StepJobs:
+		return false
+	default:
+		return p.bytes+bytes <= AtomicAOFBytes
 	}
 }
 
@@ -89,6 +101,7 @@ func (ss *Shards) Step(from, to *Shard, jobs int, need Reservation, do func(from
 			defer source.EndStep(now)
 		} else if !h.steps.inOrder {
 			source.BeginDeferring(now, h.steps.deferredJobs)
+			h.steps.deferredJobs += jobs
 			defer h.steps.endDeferring(from)
 		}
 		h.fx.Journal.Take(&fx.Journal)
@@ -173,35 +186,11 @@ func (h *TxLock) lockQueues() {
 	h.setAllBusy(true)
 }
 
-// LockFurther locks those of some queues that the owner of a long TxLock has not named to Include. If there are any, its Scope
-// must cover all lists. The owner passes each name to UnlockFurther in this order, as soon as it has finished with it.
-func (ss *Shards) LockFurther(names [][]byte) {
-	h := ss.txLock
-	named := make(map[string]bool, len(h.queues))
-	for _, name := range h.queues {
-		named[string(name)] = true
-	}
-	for _, name := range names {
-		if !named[string(name)] {
-			h.steps.extra = append(h.steps.extra, name)
-			h.lockQueue(name)
-		}
-	}
-}
-
-// UnlockFurther unlocks a queue if it is the next one that LockFurther has locked.
-func (ss *Shards) UnlockFurther(name []byte) {
-	if p := &ss.txLock.steps; len(p.extra) > 0 && string(p.extra[0]) == string(name) {
-		p.extra = p.extra[1:]
-		ss.txLock.unlockQueue(name)
-	}
-}
-
 // unlockQueues unlocks all queues, and serves their waiting consumers.
 func (h *TxLock) unlockQueues() {
 	defer h.outer.long.running.Add(-1)
 	h.setAllBusy(false)
-	for _, name := range append(h.steps.extra, h.queues...) {
+	for _, name := range h.queues {
 		h.unlockQueue(name)
 	}
 }

@@ -32,6 +32,7 @@ func (l *listProbe) probeSteps() {
 		l.killDuringSteps(leader)
 	}
 	leader.node.Shards.SetStep(0)
+	l.reuseDuringSteps()
 }
 
 // beginLong fills both lists, and sends a command for them. It returns after the first step.
@@ -50,7 +51,7 @@ func (l *listProbe) beginLong(leader *proc) (longCommand, *conn) {
 	for _, line := range command.pipeline {
 		c.send(line)
 	}
-	if began := l.s.waitUntil(replyTime, leader.node.Shards.HasLongWork); l.s.violates(l.check, nil, !began) {
+	if began := l.s.waitUntil(replyTime, leader.goesInSteps); l.s.violates(l.check, nil, !began) {
 		l.s.fail(l.check, nil, "%q does not go in steps; replies: %q", command.pipeline, c.replies)
 	}
 	return command, c
@@ -104,4 +105,42 @@ func (l *listProbe) killDuringSteps(leader *proc) {
 	s.waitForLinks()
 	s.advance(s.now + takeoverTime) // it may bring an element that only its AOF has
 	l.ask(c.p, "DEL long target")
+}
+
+func (p *proc) goesInSteps() bool { return p.node.Shards.HasLongWork() || p.node.Shards.IsRemoving() }
+
+// reuseDuringSteps checks that a key can be used while its elements are deleted, and that a failover then loses nothing. The old elements must
+// stay gone if they have expired, or if the command was answered.
+func (l *listProbe) reuseDuringSteps() {
+	s := l.s
+	s.waitForLinks()
+	leader, kills := s.checkOneLeader(s.procs, 0), len(s.procs) > 2 && l.rng.IntN(2) == 0
+	l.check, l.avoid = "one list", nil
+	if kills {
+		l.check, l.avoid = "failover", leader
+	}
+	leader.node.Shards.SetStep(1)
+	leader.node.Shards.SetBatch(0)
+	l.fillLong(longList)
+	s.advance(s.now + newsTime)
+	command, fresh, c := []string{"UNLINK long", "PEXPIRE long 50"}[l.rng.IntN(2)], l.newElement(), l.drawNode().connect()
+	c.send(command)
+	if began := s.waitUntil(replyTime, leader.node.Shards.IsRemoving); s.violates(l.check, nil, !began) {
+		s.fail(l.check, nil, "%q does not go in steps; replies: %q", command, c.replies)
+	}
+	l.expect(exchange{"RPUSH long " + fresh, "1"})
+	if kills {
+		s.faults.kill(leader, takeoverTime)
+	}
+	if answered := !isError(l.await(c, 1)[0]); answered {
+		l.expect(exchange{"LRANGE long 0 -1", arrayText([]string{fresh})})
+	}
+	l.expect(exchange{"LREM long 0 " + fresh, "1"})
+	c.hangUp()
+	if kills {
+		s.waitForLinks()
+		s.advance(s.now + takeoverTime)
+	}
+	l.ask(c.p, "DEL long")
+	leader.node.Shards.SetStep(0)
 }

@@ -174,6 +174,17 @@ func (l *Line) Delete(h uint32) {
 	}
 }
 
+// DeleteFunc removes the jobs for which del is true. It visits all jobs, and compares none.
+func (l *Line) DeleteFunc(del func(uint32) bool) {
+	kept := Line{before: l.before}
+	for h := range l.Scan {
+		if !del(h) {
+			kept.Append(h)
+		}
+	}
+	*l = kept
+}
+
 // Min returns the first job.
 func (l *Line) Min() (uint32, bool) {
 	if l.len == 0 {

@@ -187,7 +187,7 @@ func (s *Shard) copyOf(now int64, h uint32) wire.Copy {
 // toWire returns a job as messages have it, without the rest of a delay.
 func (s *Shard) toWire(now int64, h uint32) wire.Job {
 	job, q := s.JobView(h).ToWire(now), s.JobQueue(s.Slot(h))
-	job.Tail, job.Expiring = uint8(q.Tail()), q.ExpiresAt() != 0
+	job.Tail, job.Expiring = uint8(q.Tail()), q.StoredExpiry() != 0
 	job.Kind, job.HeadStart, job.Imported = s.KindOf(h, s.Slot(h)), s.HeadStart(h), s.IsImported(h)
 	return job
 }

@@ -188,6 +188,7 @@ func (s *Shard) enqueue(now int64, h uint32, j *table.Slot, why cause, fx *model
 		c.PreferClient()
 	}
 	q := s.PutInQueue(now, h, j)
+	s.reviewPassedExpiry(now, q, fx)
 	if why == byReturn {
 		s.CountEvent(q, queues.EventReturned)
 	}

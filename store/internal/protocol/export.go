@@ -47,7 +47,7 @@ func (s *Shard) Holdings(r queues.Sums, yield func(queue string, held Holding)) 
 		}
 		queue := s.JobQueue(j).Name()
 		held := Holding{
-			ID: *j.ID(), Revision: s.Revision(h), Size: j.BodyLen() + uint32(len(queue)), Own: j.IsOwn(), Ended: s.isOver(j),
+			ID: *j.ID(), Revision: s.Revision(h), Size: j.BodyLen() + uint32(len(queue)), Own: j.IsOwn(), Ended: s.isOver(h),
 			LeaderServes: j.LeaderServes(),
 		}
 		if a := s.Attributes(h); a != nil {
@@ -58,8 +58,9 @@ func (s *Shard) Holdings(r queues.Sums, yield func(queue string, held Holding)) 
 	}
 }
 
-func (s *Shard) isOver(j *table.Slot) bool {
-	return j.State() == table.StateAcked || s.Finished().Find(j.ID()) != nil
+func (s *Shard) isOver(h uint32) bool {
+	j := s.Slot(h)
+	return j.State() == table.StateAcked || s.IsDetached(h) || s.Finished().Find(j.ID()) != nil
 }
 
 // Exported is the view of a job, and what else an export needs. Times are this node's, in milliseconds.
@@ -75,7 +76,7 @@ type Exported struct {
 // Export returns a job that has not ended, in the state that it has at its owner as far as this node knows.
 func (s *Shard) Export(now int64, id *jobid.ID) (e Exported, ok bool) {
 	h := s.Handle(id)
-	if h == 0 || s.isOver(s.Slot(h)) {
+	if h == 0 || s.isOver(h) {
 		return e, false
 	}
 	j := s.Slot(h)

@@ -231,6 +231,7 @@ func (s *Shard) putBack(now int64, h uint32, fx *model.Effects) {
 	s.CountJobEvent(j, queues.EventKicked)
 	s.Copies(h).PreferClient()
 	q := s.PutInQueue(now, h, j)
+	s.reviewPassedExpiry(now, q, fx)
 	s.JournalStateAndAttributes(h, true, fx)
 	s.announceUpdate(now, h, fx)
 	if others := s.Others(h); !others.Empty() {

@@ -71,7 +71,7 @@ func (s *Shard) WouldEnd(id *jobid.ID, token int64) (j *model.Job, known bool) {
 		return nil, s.IsWithheld(id)
 	}
 	outdated := token != 0 && s.Outdated(id, token)
-	if outdated || s.Slot(h).State() == table.StateAcked {
+	if outdated || s.Slot(h).State() == table.StateAcked || s.IsDetached(h) {
 		return nil, true
 	}
 	return s.JobView(h), true

@@ -243,6 +243,9 @@ func (s *Shard) Wanted(now int64, from uint16, ids, wanted []jobid.ID, fx *model
 		s.Expect(&ids[i])
 	}
 	for i := range ids {
+		if s.HasRemovals() {
+			s.deleteIfExpired(now, s.Handle(&ids[i]), fx)
+		}
 		switch h := s.Handle(&ids[i]); {
 		case h == 0, s.isStale(h):
 			wanted = append(wanted, ids[i])

@@ -92,7 +92,7 @@ func (s *Shard) keyState(now int64, name unique.Name, but jobid.ID) (k unique.An
 	for o := s.Keys().Named(name); o != nil; o = o.Next() {
 		switch {
 		case o.ID == but, o.Over && o.Until <= now && s.Handle(&o.ID) == 0:
-		case o.Over && o.Until <= now:
+		case o.Over && o.Until <= now, s.HasRemovals() && s.IsDetached(s.Handle(&o.ID)):
 			k.Done = append(k.Done, o.ID)
 		case o.HandedOver && o.Over:
 			k.Busy = true
@@ -120,6 +120,7 @@ func (s *Shard) keyState(now int64, name unique.Name, but jobid.ID) (k unique.An
 // error is *Taken.
 func (s *Shard) addUnique(now int64, spec *model.Spec, fx *model.Effects) (waits bool, err error) {
 	name := unique.Name{Queue: string(spec.Queue), Text: string(spec.Unique)}
+	s.freeDetachedKey(now, name, fx)
 	alone := s.View().Responsive().Empty() || planted.Is(planted.OneSidedKey)
 	if alone && s.claims.first[name] == nil {
 		known := s.keyState(now, name, jobid.ID{})
@@ -335,6 +336,7 @@ func (s *Shard) mayBeAcked(id jobid.ID) bool {
 // Invariant: of two claims for a key that overlap, at most one gets "free": the other one is told "busy" or is postponed.
 func (s *Shard) onClaim(now int64, from uint16, m *wire.Claim, fx *model.Effects) {
 	name, answer := unique.Name{Queue: string(m.Queue), Text: m.Key}, &wire.Claimed{ID: m.ID, Round: m.Round}
+	s.freeDetachedKey(now, name, fx)
 	known, own := s.keyState(now, name, m.ID), s.claims.first[name]
 	if id, taken := known.Owner(); taken {
 		answer.Owner, answer.Kept = id, slices.Contains(known.Kept, id)

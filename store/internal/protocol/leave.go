@@ -26,7 +26,7 @@ func (s *Shard) drainJob(now int64, h uint32, fx *model.Effects) {
 	case j.State() == table.StateAcked:
 		s.drainAcked(now, h, fx)
 		return
-	case j.State() == table.StateWaitRepl, s.awaited(h) && !s.View().Ending:
+	case j.State() == table.StateWaitRepl, s.IsDetached(h), s.awaited(h) && !s.View().Ending:
 		return
 	case s.HandedOver(h): // the answer may say that the job is this node's
 		return
@@ -142,7 +142,7 @@ func (s *Shard) retireJob(now int64, h uint32, keeps, first bool, fx *model.Effe
 	switch {
 	case j.State() == table.StateWaitRepl:
 		return s.canHandOut(h) // otherwise its producer has been told
-	case s.HandedOver(h):
+	case s.HandedOver(h), s.IsDetached(h):
 		return true
 	case j.State() == table.StateAcked:
 		return s.retireAcked(now, h, first, fx)

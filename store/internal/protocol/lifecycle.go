@@ -50,6 +50,9 @@ func (s *Shard) Next() (at int64, ok bool) {
 	if s.NextExpiry() != 0 && s.View().Role.Decides() {
 		at = min(at, s.NextExpiry())
 	}
+	if s.NextRemovalTurn() != 0 {
+		at = min(at, s.NextRemovalTurn())
+	}
 	if s.Finished() != nil {
 		at = min(at, s.Finished().NextToExpire().Until)
 	}

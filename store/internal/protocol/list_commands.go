@@ -67,21 +67,6 @@ func (s *Shard) Remove(now int64, name []byte, side model.Side, at, total int, f
 	s.removeJob(now, q, q.At(side, at), total, fx)
 }
 
-// removalBytes is the size of the records at which RemoveNext stops early. With KEEP, they have the bodies.
-const removalBytes = 8 << 20
-
-// RemoveNext deletes up to n of the next jobs of a Snapshot.
-func (s *Shard) RemoveNext(now int64, p *queues.Snapshot, n int, fx *model.Effects) {
-	if set := s.BeginSweep(p, n); set != nil {
-		defer set.EndSweep()
-	}
-	for full := len(fx.Journal.Buf) + removalBytes; n > 0 && len(fx.Journal.Buf) < full; n-- {
-		if h := s.TakeFirst(p); h != 0 {
-			s.purgeJob(now, h, s.JobQueue(s.Slot(h)), model.Purgeable, fx)
-		}
-	}
-}
-
 // removeJob deletes one of total elements. If these are many, their holders are told at a limited pace.
 func (s *Shard) removeJob(now int64, q *queues.Queue, h uint32, total int, fx *model.Effects) {
 	if total > paceBurst {
@@ -119,29 +104,20 @@ func (s *Shard) SetExpiry(now int64, name []byte, at int64, fx *model.Effects) {
 	}
 }
 
-// ExpireLists is ExpireShortLists for the timers, which also take a step with a long list.
+// ExpireLists deletes up to n jobs of lists whose time has come, and reports whether more are due. A long list is only detached, and
+// uses all of n.
 func (s *Shard) ExpireLists(now int64, n int, fx *model.Effects) (more bool) {
-	if s.NextExpiry() == 0 || !s.View().Role.Decides() {
-		return false
-	}
-	if q := s.TakeExpiryTurn(now); q != nil {
-		s.BeginStep()
-		for i := 0; i < queues.StepJobs && s.IsExpiring(q); i++ {
-			s.expireNext(now, q, fx)
-		}
-		s.EndStep(now)
-	}
-	return s.ExpireShortLists(now, n, fx)
-}
-
-// ExpireShortLists deletes up to n jobs of lists whose time has come, and reports whether more are due. A long list only becomes busy.
-func (s *Shard) ExpireShortLists(now int64, n int, fx *model.Effects) (more bool) {
-	for ; s.NextNewExpiry() != 0 && s.NextNewExpiry() <= now && s.View().Role.Decides(); n-- {
+	for ; s.NextExpiry() != 0 && s.NextExpiry() <= now && s.View().Role.Decides(); n-- {
 		if n <= 0 {
 			s.NoteExpiryBehind(now)
 			return true
 		}
-		if q := s.FirstExpired(now); q != nil {
+		switch q := s.FirstExpired(); {
+		case q == nil:
+		case q.IsLive() && q.Len() > s.JobsPerStep():
+			s.beginExpiry(now, q, fx)
+			n = 0
+		default:
 			s.expireNext(now, q, fx)
 		}
 	}

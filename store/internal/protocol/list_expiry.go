@@ -45,13 +45,34 @@ const (
 
 // expireJob ends a job whose list has expired.
 func (s *Shard) expireJob(now int64, h uint32, q *queues.Queue, fx *model.Effects) {
-	if s.Others(h).In(s.gatheredHolders(now)) || planted.Is(planted.StaleExpiry) {
+	if !s.dropIfUnheard(now, h, q, &queues.Expired{Stamp: q.ExpiryStamp()}, fx) {
 		s.purgeJob(now, h, q, model.Purgeable, fx)
-		return
 	}
+}
+
+// dropIfUnheard drops only this node's copy of an expired job if one of its holders may know of a renewal, and reports whether it did.
+func (s *Shard) dropIfUnheard(now int64, h uint32, q *queues.Queue, e *queues.Expired, fx *model.Effects) bool {
+	decides := s.View().Role.Decides() && !e.Renewed
+	if decides {
+		e.Heard = e.Heard.Or(s.gatheredHolders(now))
+	}
+	if s.Others(h).In(e.Heard) || planted.Is(planted.StaleExpiry) {
+		return false
+	}
+	s.CountEvent(q, queues.EventPurged)
+	if decides {
+		s.dropExpired(now, h, s.rememberExpired(now, h, q, e.Stamp), fx)
+	} else {
+		s.dropExpired(now, h, &expiredList{}, fx)
+	}
+	return true
+}
+
+// rememberExpired adds a job to the expiredList of its queue, and returns that.
+func (s *Shard) rememberExpired(now int64, h uint32, q *queues.Queue, stamp int64) *expiredList {
 	list, ok := s.expired.byName.Get(q.Name())
 	if !ok {
-		list = &expiredList{stamp: q.ExpiryStamp()}
+		list = &expiredList{stamp: stamp}
 		s.expired.byName.Set(q.Name(), list)
 		s.AccountOther(expiredListCost + int64(len(q.Name())))
 	}
@@ -65,8 +86,7 @@ func (s *Shard) expireJob(now int64, h uint32, q *queues.Queue, fx *model.Effect
 	}
 	list.cutoff = max(list.cutoff, s.CutoffOf(h))
 	list.telling = nodeset.Set{} // begin again: the job may have other holders
-	s.CountEvent(q, queues.EventPurged)
-	s.dropExpired(now, h, list, fx)
+	return list
 }
 
 // gatheredHolders returns the nodes whose knowledge of lists this one has. A view from before a freeze does not count.
@@ -114,6 +134,11 @@ func (s *Shard) untoldOfExpiry(name string) nodeset.Set {
 // noteRenewal is called with what another node knows about a list. A later change of the time undoes an expiry, if that node holds
 // one of the jobs. It may have got its copy on the other side of a partition, so that this node does not know it as a holder.
 func (s *Shard) noteRenewal(from uint16, m *wire.List) {
+	for _, r := range s.RemovalsOf(string(m.Queue)) {
+		if e := r.Expired; e != nil && m.Stamp > e.Stamp && !e.Heard.Has(from) {
+			e.Renewed = true
+		}
+	}
 	list, ok := s.expired.byName.Get(string(m.Queue))
 	if !ok || m.Stamp <= list.stamp {
 		return

@@ -143,3 +143,42 @@ func TestLateCopyOfAnExpiredElement(t *testing.T) {
 	}
 	require.Zero(t, m.JobCount())
 }
+
+// The holder returns while the leader is still deleting a long list.
+func TestHolderReturnsDuringALongExpiry(t *testing.T) {
+	t.Parallel()
+	for _, left := range []int{0, 50} {
+		m := storetest.NewMesh(t, 2)
+		m.Lead(0)
+		leader, away := m.Nodes[0], m.Nodes[1]
+		leader.S.SetJobsPerStep(1)
+		for range 50 {
+			addExpiringElement(m, leader)
+		}
+		m.Pass(10)
+		m.Partition([]int{0}, []int{1})
+		leader.S.View().Gathered = nodeset.Set{}
+		if left > 0 {
+			away.Apply(func(s *protocol.Shard) { protocol.ChangeExpiry(s, m.Now, s.Lookup(storetest.ListName), 0, &away.Fx) })
+		}
+		m.Pass(1000)
+		require.Zero(t, leader.S.Len(storetest.ListName))
+
+		m.Heal()
+		var offered, wanted []jobid.ID
+		away.Apply(func(s *protocol.Shard) {
+			_, offered = s.Offer(m.Now, 0, 100, &wire.Gather{Step: wire.AskAll, Round: 1}, nil, &away.Fx)
+		})
+		m.Pass(10)
+		require.True(t, leader.S.HasRemovals())
+		leader.Apply(func(s *protocol.Shard) { wanted = s.Wanted(m.Now, leader.NumberOf(1), offered, nil, &leader.Fx) })
+		away.Apply(func(s *protocol.Shard) { s.SendWanted(m.Now, wanted, &away.Fx) })
+		m.Pass(10)
+		leader.Apply(func(s *protocol.Shard) { s.Claim(m.Now, 0, 100, wire.Stage{}, &leader.Fx) })
+		m.Lead(0)
+		leader.Apply(func(s *protocol.Shard) { s.TellExpired(m.Now, &leader.Fx) })
+		m.Pass(1000)
+		require.Equal(t, left, leader.S.Len(storetest.ListName))
+		require.Equal(t, left, away.S.Jobs())
+	}
+}

@@ -39,6 +39,10 @@ func (s *Shard) changeExpiry(now int64, q *queues.Queue, at int64, fx *model.Eff
 	if at == q.ExpiresAt() {
 		return
 	}
+	if q.HasPassedExpiry() {
+		s.SetNextExpiry(q, at)
+		return
+	}
 	s.StampExpiry(now, q, at, fx)
 	s.sendList(now, q, jobid.ID{}, s.View().Connected, fx)
 }
@@ -46,9 +50,13 @@ func (s *Shard) changeExpiry(now int64, q *queues.Queue, at int64, fx *model.Eff
 // sendList tells nodes about a list. element is the id of a job that they must have, or zeros. The message waits for the
 // AOF, so that it does not overtake the announcement of a job that was moved to the list.
 func (s *Shard) sendList(now int64, q *queues.Queue, element jobid.ID, to nodeset.Set, fx *model.Effects) {
+	s.sendAfterAOF(to.And(s.View().Connected).Minus(s.untoldOfExpiry(q.Name())), listMessage(now, q, element), fx)
+}
+
+func listMessage(now int64, q *queues.Queue, element jobid.ID) *wire.List {
 	m := &wire.List{Queue: []byte(q.Name()), Tail: uint8(q.Tail()), Phase: q.Phase(), Sent: uint32(now), Element: element}
-	m.Expires, m.Stamp = min(q.ExpiresAt(), model.MaxTime-1), q.ExpiryStamp()
-	s.sendAfterAOF(to.And(s.View().Connected).Minus(s.untoldOfExpiry(q.Name())), m, fx)
+	m.Expires, m.Stamp = min(q.StoredExpiry(), model.MaxTime-1), q.ExpiryStamp()
+	return m
 }
 
 // sendExpiryAfter is called after a job was sent to nodes, which may have had none of its list. The leader must also hear of a
@@ -59,7 +67,7 @@ func (s *Shard) sendExpiryAfter(now int64, h uint32, to nodeset.Set, fx *model.E
 	if !q.HasExpiry() && !q.IsProvisional() {
 		return
 	}
-	if toLeader := to.Len() == 1 && s.Follows(to.At(0)); toLeader || q.ExpiresAt() != 0 || q.IsProvisional() || s.IsImported(h) {
+	if toLeader := to.Len() == 1 && s.Follows(to.At(0)); toLeader || q.StoredExpiry() != 0 || q.IsProvisional() || s.IsImported(h) {
 		s.sendList(now, q, *j.ID(), to, fx)
 	}
 }

@@ -189,6 +189,7 @@ func (s *Shard) addMoved(now int64, q *queues.Queue, job *model.Job, m *model.Mo
 	}
 	s.InsertJob(h, j, q)
 	s.PutInQueue(now, h, j)
+	s.reviewPassedExpiry(now, q, fx)
 	s.JournalJob(h, fx)
 	return h
 }

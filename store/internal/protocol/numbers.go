@@ -22,7 +22,7 @@ type Status struct {
 // Status looks for the job with a number.
 func (s *Shard) Status(now int64, n jobid.Number) (st Status) {
 	h := s.FindNumber(n)
-	if h == 0 {
+	if h == 0 || s.IsDetached(h) {
 		return st
 	}
 	st = Status{Job: s.JobView(h), Phase: s.PhaseOf(h), History: s.HistoryOf(h)}
@@ -52,7 +52,7 @@ func (s *Shard) TTLToRun(now int64, id *jobid.ID, delay int64) uint32 {
 // of its queue do not let it go next.
 func (s *Shard) Lease(now int64, id *jobid.ID, how model.FetchOptions, fx *model.Effects) *model.Job {
 	h := s.Handle(id)
-	if h == 0 || !s.mayLease(now, h) {
+	if h == 0 || s.IsDetached(h) || !s.mayLease(now, h) {
 		return nil
 	}
 	j := s.Slot(h)

@@ -16,6 +16,9 @@ import (
 // Run runs a command for one job if this node owns it, or takes it over. refused is why it cannot now, or nil. hint is the
 // node that a holder takes for the owner, or Self.
 func (s *Shard) Run(now int64, o *wire.Request, t *wire.Target, refused error, fx *model.Effects) (r wire.Result, hint uint16, err error) {
+	if s.HasRemovals() && refused == nil {
+		s.deleteIfDetached(now, s.Handle(&t.ID), fx)
+	}
 	h := s.Handle(&t.ID)
 	if t.HasSeq && s.Superseded(&t.ID, t.Seq) {
 		return wire.Result{Role: wire.Owner}, nodeset.Self, nil

@@ -108,7 +108,7 @@ func (s *Shard) purgeJobs(now int64, p *Purging, n int, fx *model.Effects) (next
 		return -1, 0
 	}
 	matches := func(h uint32) bool {
-		if s.Slot(h).State() == table.StateAcked || s.Added(h) > p.CreatedUntil {
+		if s.Slot(h).State() == table.StateAcked || s.IsDetached(h) || s.Added(h) > p.CreatedUntil {
 			return false
 		}
 		if p.onlyOwn {

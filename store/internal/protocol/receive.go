@@ -14,6 +14,9 @@ import (
 // Package node handles some messages itself: it calls ReceiveMoved, PurgeLater and AnswerQueue for them. For the others, each
 // handler states its invariant.
 func (s *Shard) Receive(now int64, from uint16, e wire.Envelope, fx *model.Effects) error {
+	if s.HasRemovals() {
+		s.deleteIfDetached(now, s.Handle(&e.ID), fx)
+	}
 	if s.HasImported() && !s.screenForImport(now, from, &e, fx) {
 		return nil
 	}

@@ -120,7 +120,7 @@ func (s *Shard) checkJob(now int64, h uint32, fx *model.Effects) (bytes int64) {
 	r, j, c := &s.repair, s.Slot(h), s.Copies(h)
 	s.FollowDefault(h)
 	switch {
-	case j.Retry() == 0 || j.State() == table.StateAcked || s.HandedOver(h):
+	case j.Retry() == 0 || j.State() == table.StateAcked || s.HandedOver(h) || s.IsDetached(h):
 		return 0
 	case s.awaited(h): // nodes that were away must confirm again
 		if r.level == 0 && r.ask {

@@ -83,6 +83,9 @@ func (s *Shard) drop(now int64, h uint32, fx *model.Effects) {
 	}
 	if q := s.JobQueue(j); q.HasExpiry() && q.Total() == 1 && s.RoleFor(q) == model.Leader {
 		s.changeExpiry(now, q, 0, fx) // followers may still have jobs of the list, and must not keep its time
+		if q.HasPassedExpiry() {
+			s.endPassedExpiry(now, q, fx)
+		}
 	}
 	s.noteForgotten(now, j.ID())
 	if s.idWatcher != nil {

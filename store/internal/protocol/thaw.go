@@ -33,7 +33,7 @@ func (s *Shard) Thaw(now, maxRetry int64) {
 func (s *Shard) thawJob(now int64, h uint32) {
 	j, c := s.Slot(h), s.Copies(h)
 	deliverable := j.State() == table.StateQueued || j.IsActive()
-	if j.Retry() == 0 || s.Others(h).Empty() || !deliverable {
+	if j.Retry() == 0 || s.Others(h).Empty() || !deliverable || s.IsDetached(h) {
 		return
 	}
 	queued := j.State() == table.StateQueued

@@ -16,6 +16,7 @@ func (s *Shard) Tick(now int64, budget int, fx *model.Effects) (more bool) {
 	s.tickClaims(now, fx)
 	s.tickNotices(now, fx)
 	s.tickStale(now, fx)
+	s.tickRemovals(now, fx)
 	if s.dropSuperseded(now, budget, fx) {
 		return true
 	}
@@ -41,6 +42,9 @@ const tickStep = 16
 func (s *Shard) timerFired(now int64, h uint32, fx *model.Effects) {
 	j := s.Slot(h)
 	s.StartTimer(h, j) // every path below calls Reschedule or drop, which stop it again
+	if s.deleteIfDetached(now, h, fx) {
+		return
+	}
 	if j.Expires() <= now {
 		s.expire(now, h, fx)
 		return

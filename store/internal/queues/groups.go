@@ -124,7 +124,7 @@ func (g *limiter) jobsOf(key []byte) int64 {
 func (s *Registry) updateStanding(h uint32) {
 	j, st := s.Slot(h), s.StandingOf(h)
 	g := s.queues[j.Queue()].limiter
-	if j.State() == table.StateAcked {
+	if j.State() == table.StateAcked || s.IsDetached(h) {
 		g = nil
 	}
 	if st != 0 && s.limiters.groups[st>>groupShift].limiter != g {

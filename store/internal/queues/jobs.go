@@ -15,7 +15,7 @@ func (s *Registry) Get(id *jobid.ID) (*model.Job, bool) {
 	if h == 0 {
 		return nil, false
 	}
-	j := s.JobView(h)
+	j := s.shownView(h)
 	if o := s.Keys().Of(*id); o != nil {
 		j.Key = o.Text
 	}
@@ -121,10 +121,13 @@ func (s *Registry) removeFromOrder(h uint32, j *table.Slot, q *Queue) {
 // PutInQueue puts a job that is active or has waited for copies into its queue, and returns the queue.
 // The queue exists from then on.
 func (s *Registry) PutInQueue(now int64, h uint32, j *table.Slot) *Queue {
-	q := s.queues[j.Queue()]
+	q, was := s.queues[j.Queue()], j.State()
 	s.MakeLive(q, now)
 	s.Reschedule(h, func() { s.BecomeQueued(now, h, j) })
 	s.addToOrder(now, h, j, q)
+	if q.HasPassedExpiry() {
+		s.judgeByPassedExpiry(q, h, was)
+	}
 	return q
 }
 

@@ -1,7 +1,6 @@
 package queues
 
 import (
-	"cmp"
 	"maps"
 	"slices"
 
@@ -24,7 +23,8 @@ type expiry struct {
 	at         int64 // 0: never
 	stamp      int64 // when it was set; the latest one wins
 	recordedIn uint32
-	spared     int // jobs at the front that were added after the time, while the others are deleted
+	spared     int           // jobs at the front that were added after the time, while the others are deleted
+	passed     *passedExpiry // nil unless the jobs of an earlier life are being deleted
 }
 
 // expiries has the lists of a shard that expire.
@@ -33,12 +33,7 @@ type expiries struct {
 	next  int64           // its time; 0: there is none
 	held  []*Queue        // their time has come, and the leader may still gather elements of them
 
-	// A list that is long or locked when its time comes leaves the tree. Such lists take turns, and only the timers delete their jobs.
-	long   []*Queue // nil if there is none
-	stepAt int64    // when the first one has its turn
-	due    int64    // the earlier one of next and stepAt
-
-	behindAt int64 // when a change has last left short lists whose time had come; 0: none of them is left
+	behindAt int64 // when a change has last left lists whose time had come; 0: none of them is left
 
 	dropped int64 // the latest stamp that this node has forgotten, and others may still have
 }
@@ -54,22 +49,12 @@ func (x *expiries) set(q *Queue, at int64) {
 		x.lists = tree.New(expiresBefore)
 	}
 	e := q.list.expiry
-	x.remove(q)
+	x.lists.Delete(q)
 	e.at, e.spared = at, 0
 	if at != 0 {
 		x.lists.Set(q)
 	}
 	x.findNext()
-}
-
-func (x *expiries) remove(q *Queue) {
-	x.lists.Delete(q)
-	if i := slices.Index(x.long, q); i >= 0 {
-		x.long = slices.Delete(x.long, i, i+1)
-	}
-	if len(x.long) == 0 {
-		x.long = nil
-	}
 }
 
 func (x *expiries) findNext() {
@@ -80,15 +65,11 @@ func (x *expiries) findNext() {
 	if x.next == 0 || x.next > x.behindAt {
 		x.behindAt = 0
 	}
-	x.due = x.next
-	if x.long != nil {
-		x.due = min(cmp.Or(x.next, x.stepAt), x.stepAt)
-	}
 }
 
 // hold sets a list aside whose queued jobs have expired. It keeps its time.
 func (x *expiries) hold(q *Queue) {
-	x.remove(q)
+	x.lists.Delete(q)
 	x.held = append(x.held, q)
 	x.findNext()
 }
@@ -107,57 +88,33 @@ func (l *list) expiresAt() int64 {
 	return l.expiry.at
 }
 
-// NextExpiry returns when the next list expires or a long one has its turn, in milliseconds; 0: never.
-func (s *Registry) NextExpiry() int64 { return s.expiries.due }
+// NextExpiry returns when the next list expires, in milliseconds; 0: never.
+func (s *Registry) NextExpiry() int64 { return s.expiries.next }
 
-// NextNewExpiry is NextExpiry without the lists that expire in steps.
-func (s *Registry) NextNewExpiry() int64 { return s.expiries.next }
+// expiryStall is how late the timers may be, for example on a full disk, until commands no longer wait for them, in milliseconds.
+const expiryStall = 10_000
 
-// Times in milliseconds.
-const (
-	expiryTurn  = 2      // between two steps, so that commands get the shard about half of the time
-	expiryStall = 10_000 // if a step is so late, for example on a full disk, commands no longer wait for it
-)
-
-// FirstExpired returns the list of NextNewExpiry, whose time must have come. If that must expire in steps, it sees to that and returns nil.
-func (s *Registry) FirstExpired(now int64) *Queue {
+// FirstExpired returns the list of NextExpiry, whose time must have come. If that is locked, it sets it aside and returns nil.
+func (s *Registry) FirstExpired() *Queue {
 	x := &s.expiries
 	q, _ := x.lists.Min()
-	if isLong := q.live && q.Len() > StepJobs; !isLong && !q.locked {
+	if !q.locked {
 		return q
 	}
 	x.lists.Delete(q)
-	x.long, x.stepAt = append(x.long, q), now
 	x.findNext()
 	return nil
 }
 
-// TakeExpiryTurn returns the list whose next step of expiry is due, or nil.
-func (s *Registry) TakeExpiryTurn(now int64) *Queue {
-	x := &s.expiries
-	if x.long == nil || now < x.stepAt {
-		return nil
+// resumeUnlocked undoes that. The commands that have waited for the list go on waiting until it has expired.
+func (s *Registry) resumeUnlocked(q *Queue) {
+	s.expiries.resume(q)
+	if at := q.ExpiresAt(); at != 0 && at <= s.TimerTime() {
+		s.NoteExpiryBehind(s.TimerTime())
 	}
-	x.stepAt = now + expiryTurn
-	x.findNext()
-	if !s.MayStep(now) {
-		return nil
-	}
-	q := x.long[0]
-	x.long = append(x.long[1:], q)
-	if q.locked {
-		return nil
-	}
-	return q
 }
 
-// IsExpiring reports whether the list of the last TakeExpiryTurn needs further steps.
-func (s *Registry) IsExpiring(q *Queue) bool {
-	long := s.expiries.long
-	return long != nil && long[len(long)-1] == q
-}
-
-// NoteExpiryBehind says that more short lists have expired than one change can delete. They are busy until they have had their turn.
+// NoteExpiryBehind says that more lists have expired than one change can delete. They are busy until they have had their turn.
 func (s *Registry) NoteExpiryBehind(now int64) { s.expiries.behindAt = now }
 
 // NextUnseenExpiry returns from when on a command could see a list whose time has come; 0: never.
@@ -169,12 +126,12 @@ func (s *Registry) NextUnseenExpiry() int64 {
 }
 
 // isBehind reports whether lists are known to be left whose time has come.
-func (x *expiries) isBehind() bool { return x.long != nil || x.behindAt != 0 }
+func (x *expiries) isBehind() bool { return x.behindAt != 0 }
 
 // expiresInSteps reports whether this node is working on such lists.
 func (s *Registry) expiresInSteps(now int64) bool {
 	x := &s.expiries
-	return x.isBehind() && s.View().Role.Decides() && now < max(x.stepAt, x.behindAt)+expiryStall
+	return x.isBehind() && s.View().Role.Decides() && now < x.behindAt+expiryStall
 }
 
 // ExpiresAt returns when a list expires, in milliseconds; 0 if it does not, or has no queued job.
@@ -190,14 +147,15 @@ func (s *Registry) storeExpiry(q *Queue, at, stamp int64, fx *model.Effects) {
 		q.list.expiry = &expiry{}
 	}
 	s.expiries.set(q, at)
-	q.list.expiry.stamp = stamp
+	q.list.expiry.stamp, q.list.expiry.passed = stamp, nil
 	s.journalExpiry(q, fx)
 	fx.Journal.Awaited = fx.Journal.Awaited || s.IsRecording()
 }
 
 // dropExpiry is called when the last job of a queue is gone. fx is nil if that is not recorded.
 func (s *Registry) dropExpiry(q *Queue, fx *model.Effects) {
-	if q.list.expiry.at != 0 {
+	if q.StoredExpiry() != 0 {
+		q.list.expiry.passed = nil
 		s.expiries.set(q, 0)
 		if fx != nil {
 			s.journalExpiry(q, fx)
@@ -215,7 +173,7 @@ func (s *Registry) journalExpiry(q *Queue, fx *model.Effects) {
 }
 
 func (s *Registry) appendExpiry(name string, e *expiry, fx *model.Effects) {
-	fx.Journal.Buf = record.AppendExpiry(fx.Journal.Buf, name, s.AOFTime(min(e.at, model.MaxTime-1)), e.stamp)
+	fx.Journal.Buf = record.AppendExpiry(fx.Journal.Buf, name, s.AOFTime(min(e.stored(), model.MaxTime-1)), e.stamp)
 	fx.Journal.End()
 }
 
@@ -321,7 +279,7 @@ func (s *Registry) MergeList(now int64, from uint16, m *wire.List, fx *model.Eff
 	}
 	s.mergePhase(q, m, believed, fx)
 	e := q.list.expiry
-	known := e != nil && m.Stamp == e.stamp && m.Expires == e.at
+	known := e != nil && m.Stamp == e.stamp && m.Expires == e.stored()
 	outdated := e != nil && m.Stamp <= e.stamp && !believed
 	if m.Stamp == 0 || known || outdated {
 		return
@@ -332,6 +290,9 @@ func (s *Registry) MergeList(now int64, from uint16, m *wire.List, fx *model.Eff
 	}
 	s.storeExpiry(q, at, m.Stamp, fx)
 }
+
+// cutoffOf returns until when the jobs were added that an expiry deletes, in milliseconds of the cluster's time.
+func (s *Registry) cutoffOf(e *expiry) int64 { return max(s.ToClusterTime(e.at), e.stamp) }
 
 // StepExpiry looks at one job of a list whose time has come. h is a job that the caller must delete, or 0.
 // done says that only jobs are left that were added after the time: the caller must remove the time then. While the leader gathers, such a
@@ -345,7 +306,7 @@ func (s *Registry) StepExpiry(q *Queue) (h uint32, done bool) {
 		return 0, !s.View().Gathering
 	}
 	h = q.Queued(e.spared)
-	if s.Added(h)/1e6 > max(s.ToClusterTime(e.at), e.stamp) {
+	if s.Added(h)/1e6 > s.cutoffOf(e) {
 		e.spared++
 		return 0, false
 	}

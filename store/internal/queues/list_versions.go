@@ -32,6 +32,9 @@ func (v *version) countEntry(j *table.Slot, n int32) {
 	}
 }
 
+// toggle adds a job to the digest, or takes it out.
+func (v *version) toggle(j *table.Slot) { v.digest ^= binary.LittleEndian.Uint64(j.ID()[8:]) }
+
 // changes numbers the changes of the lists of a shard.
 type changes struct {
 	last      uint64
@@ -82,7 +85,8 @@ func (s *Registry) noteChange(q *Queue, j *table.Slot) {
 	s.changes.last++
 	s.changes.count(j.ID().Hash())
 	v := &q.list.version
-	v.changedAt, v.digest = s.changes.last, v.digest^binary.LittleEndian.Uint64(j.ID()[8:])
+	v.changedAt = s.changes.last
+	v.toggle(j)
 	if q.hasQueued != (q.jobs.Len() > 0) {
 		s.directory.recountList(q)
 	}

@@ -83,7 +83,7 @@ func (s *Registry) placeFirst(q *Queue, jobs *line.Line, j *table.Slot) {
 // and expiry time. The latest job knows best, but a list that has jobs here keeps its direction.
 func (s *Registry) LearnList(q *Queue, from uint16, job *wire.Job, fx *model.Effects) {
 	l, added := &q.list, max(job.Pushed, job.Created/1e6)
-	if e := l.expiry; e != nil && e.at != 0 && !job.Expiring && !s.RoleFor(q).Decides() {
+	if e := l.expiry; e != nil && e.stored() != 0 && !job.Expiring && !s.RoleFor(q).Decides() {
 		if added > e.stamp || s.Follows(from) { // RENAME brings jobs that are older than the expiry of the list that it replaces
 			s.storeExpiry(q, 0, e.stamp, fx)
 		}

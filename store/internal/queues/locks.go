@@ -8,7 +8,7 @@ import (
 	"github.com/disqo/disqo/store/model"
 )
 
-// A command for very many elements runs in steps, and other changes of the shard come in between. It locks its queues, so that
+// A command that moves or searches very many elements runs in steps, and other changes of the shard come in between. It locks its queues, so that
 // nobody sees half of its work: they deliver nothing and do not expire, and the server lets commands for them wait.
 //
 // Timers and messages cannot wait, so jobs may still enter and leave a locked queue. Therefore the command does not go by
@@ -46,6 +46,7 @@ func (s *Registry) UnlockQueue(name []byte, fx *model.Effects) {
 	}
 	if q := s.Lookup(name); q != nil {
 		q.locked, q.unserved = false, q.live
+		s.resumeUnlocked(q)
 	}
 }
 
@@ -147,7 +148,7 @@ func (s *Registry) isStillQueued(p *Snapshot, h uint32) bool {
 		return false
 	}
 	j := s.Slot(h)
-	return j.State() == table.StateQueued && s.JobQueue(j).name == p.queue && !s.locks.byName[p.queue][h]
+	return j.State() == table.StateQueued && s.JobQueue(j).name == p.queue && !s.IsDetached(h) && !s.locks.byName[p.queue][h]
 }
 
 // TakeFirst removes the first job from a Snapshot, and returns it; 0 if it has left its queue.

@@ -73,6 +73,10 @@ func (o *order) Load(h uint32) {
 
 // Delete removes a job.
 func (o *order) Delete(h uint32) {
+	if o.s.HasRemovals() && o.s.IsDetached(h) {
+		o.s.undetach(h)
+		return
+	}
 	if o.set != nil && o.s.IsMember(h) && o.deleteMember(h) {
 		return
 	}

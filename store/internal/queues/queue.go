@@ -35,6 +35,7 @@ type Registry struct {
 	loadedExpiries map[string]expiry     // the same for their expiry times
 	expiries       expiries
 	locks          queueLocks
+	removals       removals
 	steps          steps
 	changes        changes
 	marks          marks
@@ -54,6 +55,7 @@ func (s *Registry) Init(now int64) {
 	s.queues, s.freeQueues, s.liveQueues, s.sweepAt, s.waited = nil, nil, 0, 0, nil
 	s.expiries, s.loadedExpiries, s.served, s.superseded = expiries{}, nil, 0, nil
 	s.consumed = nil
+	s.removals.clear()
 	s.changes.forgetAll()
 }
 
@@ -192,7 +194,7 @@ func (q *Queue) idle(now, limit int64) bool {
 
 // DropIfIdle drops a queue that has had no queued or dead job, no consumer and no pause for longer than limit milliseconds.
 func (s *Registry) DropIfIdle(now, limit int64, q *Queue) (dropped bool) {
-	if !q.idle(now, limit) {
+	if !q.idle(now, limit) || s.RemovalsOf(q.name) != nil {
 		return false
 	}
 	s.AccountQueues(-q.setBytes())

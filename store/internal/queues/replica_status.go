@@ -67,6 +67,9 @@ func (s *Registry) Replica(id *jobid.ID) (*model.Job, ReplicaStatus, bool) {
 	h := s.Handle(id)
 	seen := ReplicaStatus{Generation: s.Generation(h), Serves: s.View().Role.Leads() && s.UsedAsList(s.queues[s.Slot(h).Queue()])}
 	seen.State, seen.Own = s.PhaseOf(h), s.Slot(h).IsOwn()
+	if s.IsDetached(h) {
+		seen.State = model.Acked
+	}
 	c := s.Copies(h)
 	hasLocation := j.State == model.Active || j.State == model.Queued
 	if c != nil && hasLocation {

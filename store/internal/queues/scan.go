@@ -23,7 +23,7 @@ func (s *Registry) ScanJobs(pos int64, n int, yield func(*model.Job) bool) (next
 		}
 		pos++
 		if h := uint32(pos); s.InUse(h) && !s.isFinished(h) {
-			more = yield(s.JobView(h))
+			more = yield(s.shownView(h))
 		}
 	}
 	if pos < end {

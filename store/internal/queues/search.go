@@ -257,7 +257,7 @@ func (s *Registry) selected(f *Filter, h uint32) *model.Job {
 	state := s.PhaseOf(h)
 	lacksReason := len(f.Reason) > 0 && s.Attributes(h) == nil
 	otherDelay := state == model.Delayed && !s.selectsDelayed(f, h)
-	if !f.States.Has(state) || lacksReason || otherDelay {
+	if !f.States.Has(state) || lacksReason || otherDelay || s.IsDetached(h) {
 		return nil
 	}
 	if j := s.JobView(h); s.selectsInAnyState(f, j) && !s.isFinished(h) {

@@ -23,7 +23,6 @@ type SortedSet struct {
 	byMember ranked.Tree // first by its hash
 	queued   int         // members, also superseded ones
 	sought   []byte      // the member of the entry without a job
-	swept    handleSet   // deleted members that are still in the indexes; nil outside a sweep
 }
 
 // setCost is what Used counts for an empty SortedSet, in bytes.
@@ -31,10 +30,15 @@ const setCost = 400
 
 func (s *Registry) newSet() *SortedSet {
 	set := &SortedSet{table: s}
-	compare := func(a, b uint32) int { return bytes.Compare(set.memberOf(a), set.memberOf(b)) }
-	set.byScore, set.byMember = ranked.New(compare), ranked.New(compare)
+	set.clear()
 	s.AccountQueues(setCost)
 	return set
+}
+
+// clear gives a set empty indexes.
+func (set *SortedSet) clear() {
+	compare := func(a, b uint32) int { return bytes.Compare(set.memberOf(a), set.memberOf(b)) }
+	set.byScore, set.byMember = ranked.New(compare), ranked.New(compare)
 }
 
 func (q *Queue) setBytes() int64 {
@@ -141,11 +145,6 @@ func (o *order) deleteMember(h uint32) bool {
 	if set.queued == 0 && o.Len() > 1 {
 		o.s.revealJobs(o.s.queues[o.s.Slot(h).Queue()])
 	}
-	if set.swept != nil {
-		set.swept.add(h)
-		o.members--
-		return true
-	}
 	e, found := set.byScore.Delete(set.scoreEntry(h))
 	if e.Job == h {
 		set.byMember.Delete(byHash(e))
@@ -230,7 +229,7 @@ func (s *Registry) expectRemovals(q *Queue, handles []uint32) {
 	for _, h := range jobs {
 		s.Expect(s.Slot(h).ID())
 	}
-	if q == nil || !q.IsSet() || q.jobs.members <= cachedMembers || q.jobs.set.swept != nil {
+	if q == nil || !q.IsSet() || q.jobs.members <= cachedMembers {
 		return
 	}
 	for _, h := range jobs {
@@ -341,7 +340,7 @@ func (s *Registry) HasSuperseded() bool { return len(s.superseded) > 0 }
 func (s *Registry) TakeSuperseded() (h, later uint32) {
 	h = s.superseded[len(s.superseded)-1]
 	s.superseded = s.superseded[:len(s.superseded)-1]
-	if !s.InUse(h) || s.Slot(h).State() != table.StateQueued || !s.IsMember(h) {
+	if !s.InUse(h) || s.Slot(h).State() != table.StateQueued || !s.IsMember(h) || s.IsDetached(h) {
 		return 0, 0
 	}
 	set := s.queues[s.Slot(h).Queue()].jobs.set

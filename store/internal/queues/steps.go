@@ -1,6 +1,8 @@
 package queues
 
 import (
+	"cmp"
+
 	"github.com/disqo/disqo/store/internal/table"
 	"github.com/disqo/disqo/store/jobid"
 	"github.com/disqo/disqo/store/nodeset"
@@ -30,6 +32,8 @@ type steps struct {
 	last    [openStepsMax]jobid.ID // the last job of each recent step; zeros if no other node holds any of its jobs
 	oldest  int                    // the index in last that the next step overwrites
 	endedAt int64
+	number  uint64 // of the running step, or else of the next one
+	jobs    int    // see SetJobsPerStep
 
 	laggards      nodeset.Set
 	laggardsUntil int64
@@ -44,7 +48,20 @@ func (s *Registry) BeginStep() { s.steps.running, s.steps.last[s.steps.oldest] =
 // EndStep is called after them.
 func (s *Registry) EndStep(now int64) {
 	s.steps.running, s.steps.oldest, s.steps.endedAt = false, (s.steps.oldest+1)%openStepsMax, now
+	s.steps.number++
 }
+
+// StepNumber returns the number of the running step.
+func (s *Registry) StepNumber() uint64 { return s.steps.number }
+
+// ConfirmingStep returns the number of the step that begins only when the running one is confirmed.
+func (s *Registry) ConfirmingStep() uint64 { return s.steps.number + openStepsMax }
+
+// JobsPerStep returns how many jobs a step of the timers changes.
+func (s *Registry) JobsPerStep() int { return cmp.Or(s.steps.jobs, StepJobs) }
+
+// SetJobsPerStep changes that number; 0 restores the default.
+func (s *Registry) SetJobsPerStep(jobs int) { s.steps.jobs = jobs }
 
 // AddToStep notes that the holders of a job are told of its end. It reports false if no step is running.
 func (s *Registry) AddToStep(h uint32) bool {

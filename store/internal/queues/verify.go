@@ -97,7 +97,11 @@ func (s *Registry) VerifyStructure(now, other int64) error {
 func (s *Registry) recountJob(h uint32, sum *recount) {
 	j, c := s.Slot(h), s.Copies(h)
 	sum.refs[j.Queue()]++
-	if j.State() != table.StateAcked {
+	class := s.Class(h)
+	if s.IsDetached(h) && j.State() == table.StateQueued {
+		class = model.ClassAcked
+	}
+	if class != model.ClassAcked {
 		sum.bytes[j.Queue()] += int(j.BodyLen())
 	}
 	if s.StandingOf(h) != 0 {
@@ -106,7 +110,7 @@ func (s *Registry) recountJob(h uint32, sum *recount) {
 	if j.LeaderServes() {
 		sum.served[j.Queue()]++
 	}
-	sum.classes[j.Queue()][s.Class(h)]++
+	sum.classes[j.Queue()][class]++
 	if j.WithConsumer() {
 		sum.leased[j.Queue()]++
 		if s.KindOf(h, j).IsPopped() {

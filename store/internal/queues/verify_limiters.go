@@ -53,7 +53,7 @@ func (s *Registry) verifyStanding(h uint32, sums []groupSums) error {
 	j, st := s.Slot(h), s.StandingOf(h)
 	g := s.queues[j.Queue()].limiter
 	if st == 0 {
-		if g != nil && !g.building && j.State() != table.StateAcked {
+		if g != nil && !g.building && j.State() != table.StateAcked && !s.IsDetached(h) {
 			return s.BadJob(h, "its queue has a limiter, but it has no group")
 		}
 		return nil

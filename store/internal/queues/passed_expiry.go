@@ -1,0 +1,89 @@
+package queues
+
+import (
+	"slices"
+
+	"github.com/disqo/disqo/store/internal/table"
+	"github.com/disqo/disqo/store/model"
+)
+
+// When a long list expires, its jobs are detached, and clients can begin the list anew. Until its Removal is done, the AOF and the other
+// holders keep the time that has passed. So a restarted node or a new leader deletes the rest, and spares what was added later.
+
+// passedExpiry is that time.
+type passedExpiry struct {
+	at      int64 // in milliseconds
+	cutoff  int64 // it can delete no job that was added later, in milliseconds of the cluster's time
+	removal *Removal
+	unsafe  bool // an earlier job has entered the list since, which must not be deleted
+}
+
+// stored returns the time for the AOF and the other holders.
+func (e *expiry) stored() int64 {
+	if e.passed != nil {
+		return e.passed.at
+	}
+	return e.at
+}
+
+// StoredExpiry returns the expiry time that the other holders must have, in milliseconds; 0: never.
+func (q *Queue) StoredExpiry() int64 {
+	if q.list.expiry == nil {
+		return 0
+	}
+	return q.list.expiry.stored()
+}
+
+// HasPassedExpiry reports whether StoredExpiry belongs to an earlier life of the list.
+func (q *Queue) HasPassedExpiry() bool { return q.list.expiry != nil && q.list.expiry.passed != nil }
+
+// IsPassedExpiryUnsafe reports whether that time would delete a job of the present life after a failover.
+func (q *Queue) IsPassedExpiryUnsafe() bool {
+	return q.HasPassedExpiry() && q.list.expiry.passed.unsafe
+}
+
+// DetachExpired detaches the jobs of a list whose time has come. heardAll says that no node can know of a later change of that time.
+//
+// Other nodes compare the time with their own clocks. So it is moved back, until it cannot cover a job that is pushed from now on. The stamp
+// is the same everywhere, and covers the jobs in between, unless it could then win against a renewal.
+func (s *Registry) DetachExpired(now int64, q *Queue, heardAll bool, fx *model.Effects) *Removal {
+	e, p := q.list.expiry, s.Snapshot([]byte(q.name), Run{Count: q.Len()})
+	cutoff := s.cutoffOf(e)
+	p.jobs = slices.DeleteFunc(p.jobs, func(h uint32) bool { return s.Added(h)/1e6 > cutoff })
+	e.stamp = min(e.stamp+1, cutoff)
+	if heardAll {
+		e.stamp = cutoff
+	}
+	r := s.DetachJobs(now, p)
+	slices.Reverse(r.jobs) // the jobs in between go first
+	r.Expired = &Expired{Stamp: e.stamp}
+	e.passed = &passedExpiry{at: max(1, e.at-2*clocksAgree), cutoff: cutoff, removal: r}
+	s.CreateAfter((cutoff + 1) * 1e6)
+	s.expiries.set(q, 0)
+	s.journalExpiry(q, fx)
+	return r
+}
+
+// judgeByPassedExpiry is called when a job has entered a list with such a time, from the state was.
+func (s *Registry) judgeByPassedExpiry(q *Queue, h uint32, was table.JobState) {
+	passed := q.list.expiry.passed
+	wasQueued := was == table.CopyQueued || was == table.StateLocating
+	switch r := passed.removal; {
+	case s.Added(h)/1e6 > passed.cutoff:
+	case wasQueued && s.View().Gathering && !r.IsDone() && !r.Expired.Renewed:
+		r.jobs = append(r.jobs, h)
+		s.detach(q, r, r.jobs[r.Len()-1:])
+	default:
+		passed.unsafe = true
+	}
+}
+
+// SetNextExpiry sets the time of a list with a passed one, only in memory.
+func (s *Registry) SetNextExpiry(q *Queue, at int64) { s.expiries.set(q, at) }
+
+// LeavePassedExpiry makes the passed time that of the list again, so that the next leader decides.
+func (s *Registry) LeavePassedExpiry(q *Queue) {
+	e := q.list.expiry
+	s.expiries.set(q, e.passed.at)
+	e.passed = nil
+}
