@@ -111,3 +111,13 @@ func TestBriefWorkDoesNotMakeAListLookEmpty(t *testing.T) {
 	})
 	require.Equal(t, "*2 $5 moved $1 9", n.settled())
 }
+
+// The leader's part of a split GETJOB may wait for a skipped queue. The client's node then cuts the job out of the reply.
+func TestDeliveryAfterAWaitCoversOnlyTheJob(t *testing.T) {
+	t.Parallel()
+	c := newSession(t)
+	c.do("GETJOB FROM q")
+	c.another().do("ADDJOB q a 0")
+	c.Settle()
+	require.Equal(t, string(c.Reply.B), "*1\r\n"+string(c.Out.BytesOf(&c.Out.Deliveries()[0])))
+}

@@ -86,6 +86,7 @@ func (w *waiter) Deliver(j *store.Job) {
 		w.reply.Bulk(j.Body)
 	default:
 		w.reply.Array(1)
+		start = len(w.reply.B) // the client's node may put the job into another array; see joinTurns
 		WriteJob(&w.reply, strings.TrimPrefix(j.Queue, w.database), j, w.extras)
 	}
 	d := output.NewDelivery(j, uint64(start), uint64(len(w.reply.B)), w.pop != nil)
