@@ -1,10 +1,13 @@
 package session_test
 
 import (
+	"fmt"
 	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/disqo/disqo/server/node/shards"
 )
 
 func TestCommandsForOtherKeysIgnoreABusyList(t *testing.T) {
@@ -46,4 +49,24 @@ func TestLongTransactionRemovesNothingUnread(t *testing.T) {
 			require.Equal(t, strings.Contains(row.left, "b"), strings.Contains(replies, "not executed"))
 		})
 	}
+}
+
+// If its plan is too high, a RENAME that fits a batch is split. If it is too low, one that does not fit holds up other queues.
+func TestRenameOfASetPlansWhatItWrites(t *testing.T) {
+	t.Parallel()
+	c := newSessionWithoutTimers(t, "--appendonly", "yes")
+	for i := range 200 {
+		c.do(fmt.Sprint("ZADD a 1 m", i))
+	}
+	log := c.Node.Shards.Journal().Log
+	before := log.End()
+	c.do("RENAME a b")
+	written, names := int(log.End()-before), words("b c")
+	c.Atomically(names, true, func() {
+		require.NoError(t, c.Node.Queues.Rename(names[0], names[1]))
+		c.Node.Shards.Plan(0, shards.AtomicAOFBytes-written)
+		require.False(t, c.Node.Shards.IsLong())
+		c.Node.Shards.Plan(0, written/20)
+		require.True(t, c.Node.Shards.IsLong())
+	})
 }

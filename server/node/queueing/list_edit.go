@@ -93,6 +93,9 @@ func (qs *Queues) planRename(from, to []byte, moved, replaced store.Load) error 
 	}
 	if err == nil {
 		records := store.ElementSize(to, qs.DefaultCopies()) + aof.RecordOverhead + qs.removalSize(from)
+		if qs.shards.IsSortedSet(from) {
+			records += store.MemberSize + aof.RecordOverhead
+		}
 		qs.shards.Plan(jobs+int(replaced.Jobs), bytes+jobs*records)
 		qs.shards.KeepOrderFor(from)
 	}
