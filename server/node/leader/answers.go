@@ -248,13 +248,16 @@ func (l *Leader) nameSelected(t *task, add func(name string) bool) {
 }
 
 // offer offers some elements. If the AOF has no space for that, it skips the shard, and the leader asks again later.
+//
+// A dead or leased job needs a message of its own, which costs the leader far more than an id. So a step covers fewer of those.
 func (l *Leader) offer(t *task) {
 	revision := l.rules.Revision()
 	m, sh := &wire.Gather{Step: wire.Offer, Round: t.question.Round}, l.shards.All()[t.shard]
-	for i := 0; i < offerBatches && t.pos >= 0; i++ {
+	for i, messages := 0, 0; i < offerBatches && messages < gatherBatch && t.pos >= 0; i++ {
 		err := l.shards.Apply(sh, shards.ForJobs(gatherBatch), &shards.AOFPos{}, func(s *store.Shard, now int64, fx *store.Effects) {
 			s.NoteLeaderRules(t.from, &t.question, revision)
 			t.pos, m.IDs = s.Offer(now, t.pos, gatherBatch, &t.question, m.IDs, fx)
+			messages += len(fx.Outbox.Mail)
 		})
 		if err != nil {
 			t.pos = -1
