@@ -15,7 +15,7 @@ func (s *Shard) Offer(now, pos int64, n int, question *wire.Gather, ids []jobid.
 	return s.layers.Offer(now, pos, n, question, ids, fx)
 }
 
-// AppendSizes appends the sizes of the leader's queues of which this node holds at least so many jobs.
+// AppendSizes appends the sizes of the leader's queues that have at least a certain size at this node.
 func (s *Shard) AppendSizes(sizes []wire.QueueSize, least int) []wire.QueueSize {
 	return s.layers.AppendSizes(sizes, least)
 }

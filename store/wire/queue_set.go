@@ -3,6 +3,7 @@ package wire
 import (
 	"encoding/binary"
 	"hash/fnv"
+	"math"
 	"slices"
 	"sort"
 
@@ -29,8 +30,10 @@ type QueueSet string
 
 // QueueSetOf returns the set of some keys.
 func QueueSetOf(keys ...QueueKey) QueueSet {
-	var b []byte
-	for _, key := range slices.Sorted(slices.Values(keys)) {
+	keys = slices.Clone(keys)
+	slices.Sort(keys)
+	b := make([]byte, 0, len(keys)*queueKeySize)
+	for _, key := range keys {
 		b = binary.BigEndian.AppendUint64(b, uint64(key))
 	}
 	return QueueSet(b)
@@ -71,7 +74,7 @@ func (s QueueSet) MayHaveJob(id *jobid.ID) bool {
 
 // And returns the queues that are in both sets.
 func (s QueueSet) And(other QueueSet) QueueSet {
-	var both []QueueKey
+	both := make([]QueueKey, 0, min(s.len(), other.len()))
 	for i := range s.len() {
 		if key := s.at(i); other.hasBetween(key, key) {
 			both = append(both, key)
@@ -97,8 +100,16 @@ func (s Stage) Covers(name []byte) bool {
 	return s.Only.Has(name)
 }
 
-// QueueSize says how many jobs of a queue a node holds, in whatever state.
+// bytesPerJob is how many bytes of bodies take about as long to fetch as one small job.
+const bytesPerJob = 1 << 10
+
+// SizeInJobs returns how many small jobs take as long to gather as some jobs with so many bytes in all.
+func SizeInJobs(jobs int, bytes int64) int {
+	return max(jobs, int(min(bytes/bytesPerJob, math.MaxInt32)))
+}
+
+// QueueSize says how much of a queue a node holds, in whatever state.
 type QueueSize struct {
 	Key  QueueKey
-	Jobs uint32
+	Jobs uint32 // see SizeInJobs
 }

@@ -13,6 +13,7 @@ import (
 	"github.com/disqo/disqo/server/node/shards"
 	"github.com/disqo/disqo/store"
 	"github.com/disqo/disqo/store/nodeset"
+	"github.com/disqo/disqo/store/wire"
 )
 
 // Node is what the package needs from the rest of the node.
@@ -137,7 +138,7 @@ func (l *Leader) Refresh() {
 // Upkeep is the upkeep of the leader and of its followers.
 func (l *Leader) Upkeep() {
 	l.streams.Resume()
-	l.hasBacklog.Store(l.shards.Jobs() > l.stageJobs)
+	l.hasBacklog.Store(wire.SizeInJobs(l.shards.Jobs(), l.shards.Used()) > l.stageJobs)
 	l.renewMarks()
 	l.Work()
 }

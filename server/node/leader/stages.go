@@ -19,8 +19,8 @@ const (
 	// Each stage may have so many times more jobs than the one before. A stage walks through whole shards, so there must be few.
 	stageGrowth = 4
 
-	largeQueuesMax = 1 << 14 // that a node names, and that a pass defers; this bounds the messages
-	smallShare     = 1024    // a queue with less than this fraction of the first stage is never deferred
+	largeQueuesMax = 1 << 17 // that a node names, and that a pass defers; this bounds a set of them to 1 MiB
+	smallShare     = 4096    // a queue with less than this fraction of the first stage is never deferred
 )
 
 // SetStageJobs sets how many jobs of each node the first stage covers, at least 1. It lets simulations reach later stages with few jobs.
@@ -93,7 +93,7 @@ func fitting(sizes []wire.QueueSize, jobs int64) (n int) {
 
 // planStages returns the stages of a pass, given the large queues. Any plan is correct, so it does not matter if an answer is missing.
 func planStages(large map[wire.QueueKey]uint32, firstJobs int) []wire.Stage {
-	var sizes []wire.QueueSize
+	sizes := make([]wire.QueueSize, 0, len(large))
 	for key, jobs := range large {
 		sizes = append(sizes, wire.QueueSize{Key: key, Jobs: jobs})
 	}

@@ -82,6 +82,46 @@ func TestManyListsShareFewStages(t *testing.T) {
 	require.Equal(t, []int{10, 50, 210, 500}, stagesAt(t, c.NextLeader(old), lists))
 }
 
+func TestNewListDoesNotWaitForVeryManyShortOnes(t *testing.T) {
+	t.Parallel()
+	const lists, length = 22_000, 4
+	c := nodetest.NewCluster(t, 2)
+	c.RunUntil(func() bool { return c.Leader() != nil })
+	old := c.Leader()
+	for i := range lists {
+		require.NoError(t, nodetest.Push(old.Node, strconv.Itoa(i), length, 1))
+	}
+	c.Run(time.Second)
+	resign(old)
+	next := c.NextLeader(old)
+	require.False(t, next.Leader.Deferred().Has([]byte("new")))
+	require.Less(t, next.Shards.Counts().Jobs[store.ClassQueued], lists*length/5)
+	c.RunUntil(func() bool { return next.Leader.Deferred() == "" })
+	require.Equal(t, lists*length, next.Shards.Counts().Jobs[store.ClassQueued])
+}
+
+func TestDeadJobsAreOfferedInSmallStepsOverADelayedLink(t *testing.T) {
+	t.Parallel()
+	const jobs = 3000
+	c, leader, followers := nodetest.ElectedCluster(t)
+	require.NoError(t, nodetest.Push(leader.Node, "q", jobs, 1))
+	c.Run(time.Second)
+	for _, id := range leader.Fetch("q", jobs) {
+		_, err := nodetest.RunHere(leader.Node, wire.OpBury, &id, &shards.AOFPos{})
+		require.NoError(t, err)
+	}
+	c.Run(time.Minute)
+	leader.Unread = 1 << 20
+	kill(followers[0])
+	c.RunUntil(leader.Leader.IsGathering)
+	before := c.Other
+	c.RunUntil(func() bool {
+		require.Less(t, len(c.Wire), jobs/2, "messages on their way")
+		return !leader.Leader.IsGathering()
+	})
+	require.Greater(t, c.Other-before, jobs)
+}
+
 func TestFollowersNameLargeListsThatTheLeaderLacks(t *testing.T) {
 	t.Parallel()
 	c, old := clusterWith(t, 4, threeSizes)
@@ -89,6 +129,17 @@ func TestFollowersNameLargeListsThatTheLeaderLacks(t *testing.T) {
 	kill(old)
 	require.Same(t, spare, c.NextLeader(old))
 	require.Equal(t, []int{3, 33, 333}, stagesAt(t, spare, threeSizes))
+}
+
+func TestListWithFewLargeElementsIsDeferred(t *testing.T) {
+	t.Parallel()
+	c, old := clusterWith(t, 4, lengths{"small": 3})
+	require.NoError(t, nodetest.Push(old.Node, "heavy", 2, 100<<10))
+	c.Run(time.Second)
+	spare := preferSpare(c, old)
+	kill(old)
+	require.Same(t, spare, c.NextLeader(old))
+	require.Equal(t, []int{3, 5}, stagesAt(t, spare, lengths{"small": 3, "heavy": 2}))
 }
 
 func TestFormerLeaderKeepsALargeListUntilItsStage(t *testing.T) {

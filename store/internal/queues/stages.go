@@ -30,11 +30,11 @@ func (s *Registry) RoleFor(q *Queue) model.Role {
 	return s.View().Role
 }
 
-// AppendSizes appends the sizes of the leader's queues of which this node holds at least so many jobs.
+// AppendSizes appends the sizes of the leader's queues that have at least a certain size at this node.
 func (s *Registry) AppendSizes(sizes []wire.QueueSize, least int) []wire.QueueSize {
 	for q := range s.AllQueues {
-		if q.Total() >= least && s.UsedAsList(q) {
-			sizes = append(sizes, wire.QueueSize{Key: wire.KeyOfQueue([]byte(q.name)), Jobs: uint32(q.refs)})
+		if size := wire.SizeInJobs(q.Total(), q.bytes); size >= least && s.UsedAsList(q) {
+			sizes = append(sizes, wire.QueueSize{Key: wire.KeyOfQueue([]byte(q.name)), Jobs: uint32(size)})
 		}
 	}
 	return sizes
