@@ -377,3 +377,29 @@ func TestOldTokenAtANodeThatStops(t *testing.T) {
 	m.Pass(5000)
 	require.Equal(t, 1, m.CountInState(id, "active"), "%v", m.States(id))
 }
+
+// A node that keeps the result of a job takes no live copy of it, unless the job was imported again.
+func TestLateCopyMeetsKeptResult(t *testing.T) {
+	t.Parallel()
+	for _, imported := range []bool{false, true} {
+		m := storetest.NewMesh(t, 2)
+		owner, holder, sp := m.Nodes[0], m.Nodes[1], m.Spec("q", "body", 2, 2, 60)
+		sp.Attributes = &wire.Attributes{Keep: 100}
+		id, _ := owner.Add(sp)
+		m.Pass(10)
+		job := owner.Get(id)
+		late := wire.Copy{ID: id, Holders: nodeset.Of(0, 1), Job: job.ToWire(m.Now), Attributes: &wire.Attributes{Keep: 100}}
+		if imported {
+			late.Job.Imported, late.Job.HeadStart = true, 20e6
+		}
+		owner.Ack(id)
+		m.Pass(10)
+		require.Zero(t, holder.S.Handle(&id))
+		holder.Apply(func(s *protocol.Shard) {
+			require.NoError(t, s.Receive(m.Now, 1, wire.Wrap(&wire.ReplJob{Copy: late}), &holder.Fx))
+		})
+		m.Pass(10)
+		require.Equal(t, imported, holder.S.Handle(&id) != 0)
+		require.NotNil(t, holder.S.Finished().Find(&id))
+	}
+}

@@ -264,21 +264,26 @@ func (s *Shard) dropOrphanAck(id *jobid.ID) {
 // acknowledged one then, so that its holders are told. The error says that there is no place for it.
 func (s *Shard) ackedBefore(now int64, from uint16, m *wire.Copy, fx *model.Effects) (bool, error) {
 	o := s.orphanAcks[m.ID]
-	switch {
+	var earlier ack
+	switch f := s.Finished().Find(&m.ID); {
+	case f != nil && f.End.Fate.ByConsumer() && m.Job.ImportedAt() <= f.Added()/1e6: // a kept result outlasts the acknowledgement
+		earlier.end = f.EndAt(now)
 	case o == nil:
 		return false, nil
 	case o.token != 0 && s.Outdated(&m.ID, o.token): // that was an earlier delivery
 		s.dropOrphanAck(&m.ID)
 		return false, nil
+	default:
+		earlier = o.ack
 	}
 	h, err := s.addCopy(now, m, m.Holders.With(from).With(nodeset.Self), from, fx)
 	if err != nil {
 		return true, err
 	}
-	s.beginEnding(&m.ID, o.end)
+	s.beginEnding(&m.ID, earlier.end)
 	defer s.stopEnding()
 	s.dropOrphanAck(&m.ID)
-	if o.deleted {
+	if earlier.deleted {
 		s.noteDeleted(now, h, fx)
 	}
 	s.acknowledge(now, h, s.Slot(h), fx)
