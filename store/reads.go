@@ -126,6 +126,9 @@ func (s *Shard) DeadAfter(name []byte, after Place, n int, yield func(*Job, Plac
 // Replica returns the view of a job, and the status of this node's replica.
 func (s *Shard) Replica(id *jobid.ID) (*Job, ReplicaStatus, bool) { return s.layers.Replica(id) }
 
+// JobHasFailed reports whether a delivery of a job has failed since it was added or put back.
+func (s *Shard) JobHasFailed(id *jobid.ID) bool { return s.layers.JobHasFailed(id) }
+
 // CountDeadWith says which other nodes count dead jobs for the cluster. See [queues.Registry.CountDeadWith].
 func (s *Shard) CountDeadWith(others nodeset.Set, pos int64, n int) int64 {
 	return s.layers.CountDeadWith(others, pos, n)

@@ -127,6 +127,8 @@ type Detail struct {
 	Reason []byte
 	Unfit  bool // the node leaves the cluster, or is short of memory
 
+	HasFailed bool // if the job is delayed, it waits for a retry
+
 	// The fields of a store.ReplicaStatus.
 	State              uint8
 	Own, Serves        bool
@@ -163,7 +165,7 @@ func (m *Results) Append(dst []byte) []byte {
 		dst = le.AppendUint32(dst, uint32(len(m.Details)))
 	}
 	for _, d := range m.Details {
-		dst = append(dst, flagsOf(d.Known, d.Shown, d.Unfit, d.Own, d.Serves), d.State)
+		dst = append(dst, flagsOf(d.Known, d.Shown, d.Unfit, d.Own, d.Serves, d.HasFailed), d.State)
 		dst = le.AppendUint32(le.AppendUint32(le.AppendUint32(dst, d.Generation), d.Number), d.Size)
 		dst = appendSized(appendSized(dst, []byte(d.Queue)), d.Reason)
 	}
@@ -232,7 +234,7 @@ func (r *reader) results() *Results {
 	}
 	for n := r.uint32(); n > 0 && r.err == nil; n-- {
 		var d Detail
-		r.unpackFlags(&d.Known, &d.Shown, &d.Unfit, &d.Own, &d.Serves)
+		r.unpackFlags(&d.Known, &d.Shown, &d.Unfit, &d.Own, &d.Serves, &d.HasFailed)
 		d.State, d.Generation, d.Number, d.Size = r.uint8(), r.uint32(), r.uint32(), r.uint32()
 		d.Queue = string(r.bytes(r.uint32()))
 		d.Reason = append(d.Reason, r.bytes(r.uint32())...)

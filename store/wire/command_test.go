@@ -45,7 +45,7 @@ func TestDetailsComeLast(t *testing.T) {
 	t.Parallel()
 	request, results := *someOrder, *someResults
 	request.Describe = true
-	results.Details = []Detail{{}, {Known: true, Queue: "q", Shown: true, Size: 1, Reason: []byte("why"), State: 2, Own: true, Generation: 3, Number: 4}}
+	results.Details = []Detail{{}, {HasFailed: true}, {Known: true, Queue: "q", Shown: true, Size: 1, Reason: []byte("why"), State: 2, Own: true, Generation: 3, Number: 4}}
 	require.True(t, bytes.HasPrefix(request.Append(nil), someOrder.Append(nil)))
 	require.True(t, bytes.HasPrefix(results.Append(nil), someResults.Append(nil)))
 	question, _, err := DecodeCommand(request.Append(nil))

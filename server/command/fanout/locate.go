@@ -34,6 +34,15 @@ type Job struct {
 	replicaStatus
 	Owner  string // "" if no node knows the job
 	Reason []byte
+
+	detail *wire.Detail // of the owner; nil if that has version 0.4
+}
+
+// Matches reports whether a filter selects the state and the reason that the job has at its owner. Version 0.4 does not say whether a
+// delayed job has failed before.
+func (j *Job) Matches(f *store.Filter) bool {
+	otherDelay := j.State == store.Delayed && j.detail != nil && !f.SelectsDelayed(j.detail.HasFailed)
+	return f.States.Has(j.State) && !otherDelay && f.SelectsReason(j.Reason)
 }
 
 // shownExtra is about what SHOW FULL has besides the texts of a job, in bytes.
@@ -106,6 +115,11 @@ func ChooseOwners(q *session.FanOut, jobs []*Job) error {
 		if err := noteStatuses(jobs, a.Node, found, reasons); err != nil {
 			return err
 		}
+		for i, j := range jobs {
+			if j.Owner == a.Node {
+				j.detail = &a.Jobs[i]
+			}
+		}
 	}
 	return askOutdated(q, jobs, outdated)
 }
@@ -117,7 +131,7 @@ func noteStatuses(jobs []*Job, node string, found []replicaStatus, reasons [][]b
 			return ErrBadRecords
 		}
 		if j := jobs[seen.Index]; j.Owner == "" || cmp.Or(seen.Compare(j.ReplicaStatus), cmp.Compare(seen.Fitness, j.Fitness)) > 0 {
-			j.replicaStatus, j.Owner, j.Reason = seen, node, reasons[i]
+			*j = Job{ID: j.ID, replicaStatus: seen, Owner: node, Reason: reasons[i]}
 		}
 	}
 	return nil

@@ -125,7 +125,7 @@ func (a *jScanArgs) nextJobs(p *scan.Page, from uint64, args [][]byte) (jobs []f
 	}
 	jobs, err = fanout.Locate(p.FanOut, ids)
 	return slices.DeleteFunc(jobs, func(j fanout.Job) bool {
-		return j.Owner == "" || j.Foreign || !a.filter.States.Has(j.State) || !a.filter.SelectsReason(j.Reason)
+		return j.Owner == "" || j.Foreign || !j.Matches(&a.filter)
 	}), cursors, next, err
 }
 

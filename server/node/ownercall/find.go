@@ -35,6 +35,7 @@ func (cs *Calls) Describe(id *jobid.ID) (d wire.Detail) {
 		}
 		d.Shown, d.Reason, d.Unfit = true, slices.Clone(j.Reason()), cs.isUnfit()
 		d.State, d.Own, d.Serves, d.Generation, d.Number = uint8(seen.State), seen.Own, seen.Serves, seen.Generation, seen.Number
+		d.HasFailed = s.JobHasFailed(id)
 		d.Size = uint32(len(j.Queue) + len(j.Body) + len(j.WholeReason()))
 		if j.End != nil {
 			d.Size += uint32(len(j.End.Result))

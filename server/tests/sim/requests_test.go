@@ -133,3 +133,21 @@ func TestPartlyDoneCommandReturnsItsCount(t *testing.T) {
 		require.Contains(t, cn.replies[3], "-TRYAGAIN", queues)
 	}
 }
+
+// The owner decides whether a delayed job is retrying, because a holder may not have heard of its NACK yet.
+func TestScanDirectlyAfterANack(t *testing.T) {
+	t.Parallel()
+	s := newSim(Options{Seed: 1, Nodes: 2})
+	defer s.endCoroutines()
+	s.wholeBrokers, s.profile.loss, s.profile.misdelivered = true, 0, 0
+	owner, holder := s.addNode(), s.addNode()
+	s.gossip()
+	s.waitForLinks()
+	id := owner.addJobs("ADDJOB mail body 0 REPLICATE 2 DELAY 100")[0].String()
+	s.advance(s.now + newsTime)
+	scan := func(state string) string { return holder.askAndWait("JSCAN 0 BUSYLOOP CLUSTER STATE " + state)[0] }
+	require.Contains(t, scan("scheduled"), id)
+	require.Equal(t, "1", owner.askNow(nil, "NACK", id, "DELAY", "50"))
+	require.NotContains(t, scan("scheduled"), id)
+	require.Contains(t, scan("retrying"), id)
+}

@@ -40,9 +40,15 @@ func (f *Filter) SelectsReason(reason []byte) bool {
 	return !otherReason && similar.Matches(reason, f.Similar)
 }
 
-// selectsDelayed reports whether a filter selects a job if that is Delayed.
-func (s *Registry) selectsDelayed(f *Filter, h uint32) bool {
-	if s.HasFailed(h) {
+// JobHasFailed is HasFailed for an id, which may be unknown.
+func (s *Registry) JobHasFailed(id *jobid.ID) bool {
+	h := s.Handle(id)
+	return h != 0 && s.HasFailed(h)
+}
+
+// SelectsDelayed reports whether a filter selects a job if that is Delayed.
+func (f *Filter) SelectsDelayed(hasFailed bool) bool {
+	if hasFailed {
 		return f.States.Has(model.Delayed) && !f.NotRetrying
 	}
 	return f.States.Has(model.Delayed) && !f.NotScheduled
@@ -53,7 +59,7 @@ func (s *Registry) Selects(f *Filter, j *model.Job) bool {
 	inState := f.States.Has(j.State)
 	if !inState && j.State == model.Active && f.States.Has(model.Delayed) {
 		h := s.Handle(&j.ID)
-		inState = s.Class(h) == model.ClassDelayed && s.selectsDelayed(f, h)
+		inState = s.Class(h) == model.ClassDelayed && f.SelectsDelayed(s.HasFailed(h))
 	}
 	return inState && s.selectsInAnyState(f, j)
 }
@@ -256,7 +262,7 @@ func (v *sieve) passes(st table.JobState, queue uint32, id *jobid.ID) bool {
 func (s *Registry) selected(f *Filter, h uint32) *model.Job {
 	state := s.PhaseOf(h)
 	lacksReason := len(f.Reason) > 0 && s.Attributes(h) == nil
-	otherDelay := state == model.Delayed && !s.selectsDelayed(f, h)
+	otherDelay := state == model.Delayed && !f.SelectsDelayed(s.HasFailed(h))
 	if !f.States.Has(state) || lacksReason || otherDelay || s.IsDetached(h) {
 		return nil
 	}
