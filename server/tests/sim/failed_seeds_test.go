@@ -54,6 +54,10 @@ var failedSeeds = []failedGroup{
 	{"the check of a push expected a copy at a full node", Run, []uint64{1798844000000223}},
 	{"a pull missed the oldest job, which NEEDEARLIER was moving", onlyPart((*sim).compareProduction), []uint64{1798844000000368}},
 	{"the check of a drained cluster ignored the keys that FOR still kept", onlyPart((*sim).fillAndDrain), []uint64{1798844000000518}},
+	{"a late copy revived a job whose result was kept", Run, []uint64{1798844000000842}},
+	{"the check of traffic missed that a repeated push adds a flushed job anew", Run, []uint64{1798844000000891}},
+	{"JSCAN STATE scheduled believed a holder that had not heard of a NACK", onlyPart((*sim).compareProduction), []uint64{1798844000000910}},
+	{"the check of leases left out the separated node that had moved the job", Run, []uint64{7130}},
 }
 
 func TestFailedSeeds(t *testing.T) {

@@ -17,6 +17,7 @@ type holder struct {
 	copyAt   int64    // when it got its present copy
 	dropped  bool     // a message has made it give up that copy of a moved job
 	passedAt int64    // when it last passed the job to another node, or ran a command for it
+	movedAt  int64    // when it last gave the job a new id
 	last     delivery // the latest one with a token that a client has received from this copy
 }
 

@@ -31,6 +31,7 @@ func (c *clients) checkLease(j *job, d *delivery) {
 			s.mayMissLease(j, before.by, d.by, before.sentAt),
 			disagreement.when(s.mayMissLease(j, before.by, d.by, j.agreedAt) != ""),
 			s.mayMissMove(j).when(d.id != before.id), // it lives under two ids
+			s.separatedFromMove(j, before.delivery, d),
 		)
 	}
 	if s.violates("duplicate", j, d.sentAt < before.until-leaseSlack, why) {
@@ -49,6 +50,22 @@ func (s *sim) mayMissLease(j *job, leased, delivers *proc, since int64) excuse {
 		}
 	}
 	return cmp.Or(j.faults.since(anyFault|requeuing, since), s.faultAmong(way, anyFault, since))
+}
+
+// separatedFromMove returns a fault that has kept MOVED from a node that delivers a job under a former id. The node that moved the job
+// has had it in between, even if both deliveries are at one node.
+func (s *sim) separatedFromMove(j *job, a, b *delivery) (why excuse) {
+	if a.id == b.id {
+		return ""
+	}
+	for _, d := range []*delivery{a, b} {
+		for _, h := range j.holders {
+			if unsettled := h.movedAt > 0 && j.agreedAt < h.movedAt+newsTime; unsettled && d.id != j.movedTo {
+				why = cmp.Or(why, s.faultAmong([]*proc{h.p, d.by}, delaying, d.sentAt))
+			}
+		}
+	}
+	return why
 }
 
 // checkOneQueue checks that a job which nodes have queued on both sides of a partition has left all queues but one.

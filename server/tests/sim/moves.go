@@ -26,6 +26,7 @@ func (o observer) Moves(old jobid.ID, v *store.Job) {
 	o.checkOver(o.p, j, old, "moves")
 	j.forked = j.forked || j.movedAt > 0 && old != j.movedTo
 	j.firstMovedAt, j.movedAt, j.movedTo, j.key = cmp.Or(j.firstMovedAt, o.s.now), o.s.now, v.ID, ""
+	j.holder(o.p).movedAt = o.s.now
 	j.rename(old, v.Queue)
 	j.rename(v.ID, v.Queue)
 	o.byID[v.ID] = j

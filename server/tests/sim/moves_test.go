@@ -72,3 +72,18 @@ func TestStateAfterAMoveWithinTheQueue(t *testing.T) {
 	require.True(t, s.mayHaveState(j, purgedState{states: []store.State{store.Delayed}}, s.now))
 	require.False(t, s.mayHaveState(j, purgedState{states: []store.State{store.Queued}}, s.now))
 }
+
+// A job may be delivered under two ids only while the node that moved it is separated.
+func TestSeparatedFromMove(t *testing.T) {
+	t.Parallel()
+	s, mover, holds := &sim{}, &proc{}, &proc{num: 1}
+	former, latest := &delivery{id: jobid.ID{1}, by: holds, sentAt: 3 * second}, &delivery{id: jobid.ID{2}, by: holds, sentAt: 3 * second}
+	j := &job{movedTo: latest.id, holders: []holder{{p: mover, movedAt: second}, {p: holds}}}
+	mover.faults.note(frozen, 2*second)
+	require.Empty(t, s.separatedFromMove(j, former, latest), "the fault is repaired")
+	mover.faults.begin(frozen)
+	require.NotEmpty(t, s.separatedFromMove(j, former, latest))
+	require.Empty(t, s.separatedFromMove(j, former, former), "one id")
+	j.agreedAt = 2 * second
+	require.Empty(t, s.separatedFromMove(j, former, latest), "all holders have heard of the move")
+}

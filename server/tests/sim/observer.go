@@ -18,6 +18,7 @@ type observer struct {
 // Adds implements store.Observer.
 func (o observer) Adds(spec store.Spec) {
 	o.noteReached(o.p, spec.Body)
+	o.p.noteNewCopy(spec.ID) // a repeated push has the same ids
 	if j := o.jobWith(string(spec.Body)); j != nil && !j.scheduled {
 		o.p.checkMayWork("adds")
 		o.noteAdd(o.p, j, &spec)

@@ -37,12 +37,17 @@ func (l *link) pair() [2]int { return pairOf(l.from, l.to) }
 // noteRelink is called when a connection begins, and when its first frame arrives.
 func (l *link) noteRelink() { l.from.s.net.traffic.relinked[l.pair()] = l.from.s.now }
 
+// noteNewCopy is called when a node gets a job that it does not have. With its last copy, it has lost what it knew of others.
+func (p *proc) noteNewCopy(id jobid.ID) {
+	for _, to := range p.s.procs {
+		delete(p.s.net.traffic.sentAt, transfer{p.num, to.num, id})
+	}
+}
+
 // noteAnswer is called when a frame arrives.
 func (l *link) noteAnswer(data []byte) {
-	if c := copyIn(data); c != nil && !l.to.hasLive(c.ID) { // with its last copy, the receiver has lost what it knew of others
-		for _, p := range l.from.s.procs {
-			delete(l.from.s.net.traffic.sentAt, transfer{l.to.num, p.num, c.ID})
-		}
+	if c := copyIn(data); c != nil && !l.to.hasLive(c.ID) {
+		l.to.noteNewCopy(c.ID)
 	}
 	if kind := frameKind(data); kind != wire.KindDropped && kind != wire.KindRefused && kind != wire.KindBundle {
 		return
