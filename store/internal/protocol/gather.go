@@ -58,6 +58,9 @@ func (s *Shard) Offer(now, pos int64, n int, question *wire.Gather, ids []jobid.
 	}
 	leader := nodeset.Of(s.View().Leader)
 	next := s.WalkStage(question.Stage, pos, n, func(h uint32) {
+		if s.deleteIfDetached(now, h, fx) && !s.InUse(h) { // its Removal has stalled
+			return
+		}
 		j := s.Slot(h)
 		q := s.JobQueue(j)
 		if q.HasExpiry() && j.State() != table.StateAcked {

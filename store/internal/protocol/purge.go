@@ -81,6 +81,9 @@ func (s *Shard) PurgeStep(now int64, p *Purging, n int, fx *model.Effects) (done
 	if p.Classes&model.PurgeKeys == 0 {
 		return true
 	}
+	for _, r := range s.RemovalsOf(p.Queue) {
+		r.PurgedUntil = max(r.PurgedUntil, p.CreatedUntil)
+	}
 	if !s.purgeFinished(p, n, fx) {
 		return false
 	}

@@ -112,6 +112,9 @@ func (s *Shard) deleteDetached(now int64, r *queues.Removal, h uint32, fx *model
 	q, outer := s.JobQueue(s.Slot(h)), fx.Replacement
 	fx.Replacement = r.Withheld
 	s.TakeDetached(h)
+	if s.Added(h) <= r.PurgedUntil {
+		s.DropKeep(h)
+	}
 	if r.Expired == nil || !s.dropIfUnheard(now, h, q, r.Expired, fx) {
 		s.CountEvent(q, queues.EventPurged)
 		if s.markDiscarded(now, h, fx) {

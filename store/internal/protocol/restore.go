@@ -37,7 +37,7 @@ func (s *Shard) Presence(now int64, id *jobid.ID, mayUse func(queue string) bool
 // isSettled reports whether a job is here to stay. A node that has just returned may have yet to hear of a purge.
 func (s *Shard) isSettled(now int64, h uint32) bool {
 	j := s.Slot(h)
-	if j.State() == table.StateAcked || j.State() == table.StateWaitRepl || s.IsRejoining(now) {
+	if j.State() == table.StateAcked || j.State() == table.StateWaitRepl || s.IsDetached(h) || s.IsRejoining(now) {
 		return false
 	}
 	for _, p := range s.purges.Scan {
@@ -51,6 +51,7 @@ func (s *Shard) isSettled(now int64, h uint32) bool {
 // HurryAck tells the holders of an acknowledged job now, so that its id is soon free. A large purge would take its time.
 // It gives up the holders that do not respond, unless the import will fail for lack of a majority.
 func (s *Shard) HurryAck(now int64, id *jobid.ID, fx *model.Effects) {
+	s.deleteIfDetached(now, s.Handle(id), fx)
 	responsive := s.View().Responsive()
 	hasMajority := 2*(responsive.Len()+1) > s.View().Members().Len()+1
 	if s.Is(id, table.StateAcked) && (hasMajority || s.Pending(s.Handle(id)).In(responsive)) {
@@ -60,6 +61,7 @@ func (s *Shard) HurryAck(now int64, id *jobid.ID, fx *model.Effects) {
 
 // ForceAck is HurryAck without the need for a majority. earlier_copies.go says what happens when the other holders return.
 func (s *Shard) ForceAck(now int64, id *jobid.ID, fx *model.Effects) {
+	s.deleteIfDetached(now, s.Handle(id), fx)
 	if h := s.Handle(id); s.Is(id, table.StateAcked) {
 		s.SetPending(h, s.Pending(h).And(s.View().Responsive()))
 		s.Ack(now, id, fx)

@@ -24,6 +24,8 @@ type Removal struct {
 	HeldUntil int64                    // how long the steps wait for that, in milliseconds
 	Withheld  *replacement.Replacement // has the jobs that were deleted before nevertheless; may be nil
 
+	PurgedUntil int64 // KEEP keeps no job that was added until then, because of a QPURGE; in nanoseconds
+
 	Expired *Expired // nil if a command has detached the jobs
 }
 
