@@ -146,9 +146,9 @@ func (s *Registry) undetach(h uint32) {
 func (s *Registry) TakeDetached(h uint32) {
 	j := s.Slot(h)
 	q := s.JobQueue(j)
-	s.removals.detached.set(h, 0)
 	s.countDetached(q, j, -1)
 	s.Reschedule(h, func() { j.BecomeSetAside(j.Due()) })
+	s.removals.detached.set(h, 0) // only now, or the job would rejoin its group and cost that its turn
 	s.CountEvent(q, EventLeft)
 }
 
