@@ -16,8 +16,11 @@ type pendingRemoval struct {
 const removalPoll = 5
 
 // awaitRemovals holds back the reply that begins at the position at, if its command relies on removals. The transaction lock is held.
-func (s *Session) awaitRemovals(at int) {
-	if left := s.Node.Shards.TakeRemovals(); left != nil {
+func (s *Session) awaitRemovals(at int) { s.HoldReplyFor(s.Node.Shards.TakeRemovals(), at) }
+
+// HoldReplyFor holds back the reply that begins at the position at until some removals are done.
+func (s *Session) HoldReplyFor(left shards.Removals, at int) {
+	if left != nil {
 		p := &pendingRemoval{s: s, left: left}
 		s.Out.Reserve(&p.slot, p, at, 8*len(left), s.InExec)
 		s.Out.StepBy(p.Due())

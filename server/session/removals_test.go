@@ -60,7 +60,6 @@ func TestKeyIsUsableDuringItsRemoval(t *testing.T) {
 		{list + ",PAUSE k out", "DEL k", "RPUSH k x,LPOP k", ":1 $-1", "LLEN k", ":1"},
 		{list + ",QSET k MAXJOBS 5 MAXBYTES 5", "DEL k", list, ":5", "LLEN k", ":5"},
 		{"QSET k ORDERED," + list, "DEL k", "RPUSH k x y,LPOP k", ":2 $1 x", "LLEN k", ":1"},
-		{list, "DEL k", "QPURGE k,RPUSH k x y", ":0 :2", "LLEN k", ":2"},
 		{set, "DEL k", "ZADD k 9 a", ":1", "ZSCORE k a", "$1 9"},
 		{set, "DEL k", "RPUSH k a,TYPE k", ":1 +list", "LLEN k", ":1"},
 		{set, "ZREMRANGEBYSCORE k 2 4", "ZADD k 0 c", ":1", "ZRANGE k 0 -1", "*3 $1 c $1 a $1 e"},
@@ -94,6 +93,31 @@ func TestRepeatedRemovalIsAnsweredAfterTheFirst(t *testing.T) {
 		n.Settle()
 		require.False(t, n.Owes())
 	}
+}
+
+func TestPurgeIsAnsweredAfterARemoval(t *testing.T) {
+	t.Parallel()
+	for command, reply := range map[string]string{"QPURGE k": ":0", "MULTI,QPURGE k,LLEN k,EXEC": "+OK +QUEUED +QUEUED *2 :0 :0"} {
+		n := newRemovingNode(t)
+		n.another().doAll("RPUSH k a b c,DEL k")
+		n.doAll(command)
+		n.Settle()
+		require.True(t, n.Owes())
+		n.another().do("RPUSH k x y")
+		n.finish(t)
+		n.Settle()
+		require.Equal(t, reply, oneLine(string(n.Out.Ready())))
+		require.Equal(t, 2, n.queued("k"))
+	}
+}
+
+func TestGroupKeepsItsTurnDuringARemoval(t *testing.T) {
+	t.Parallel()
+	n := newRemovingNode(t)
+	n.another().doAll("QSET k ORDERED,RPUSH k a b c,DEL k")
+	n.doAll("ADDJOB k first 0,ADDJOB k second 0 GROUP other")
+	n.finish(t)
+	require.Equal(t, "$5 first", n.doAll("LPOP k"))
 }
 
 func TestRemovedJobsAreGoneForJobCommands(t *testing.T) {

@@ -35,7 +35,11 @@ func QPurge(s *session.Session, args [][]byte) {
 		s.Fail(err)
 		return
 	}
+	at := len(s.Reply.B)
 	s.Reply.Int(int64(deleted))
+	if classes&store.ClassQueued.Of() != 0 { // a crash would bring back the jobs of an unfinished DEL
+		s.HoldReplyFor(s.Node.Shards.RemovalsOf(args[1]), at)
+	}
 }
 
 func purge(s *session.Session, name []byte, classes store.Classes, scope arg.Scope) (deleted int, err error) {

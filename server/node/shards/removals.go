@@ -45,9 +45,16 @@ func (ss *Shards) appendRemovals(to Removals, among func(queue string) bool) Rem
 
 // RelyOnRemovals makes the reply to the current command of a TxLock wait for the Removals of a queue so far.
 func (ss *Shards) RelyOnRemovals(queue []byte) {
-	if sh, p := ss.ByQueue(queue), &ss.txLock.steps; sh.nextRemovalStep.Load() != 0 {
-		sh.Read(func(s *store.Shard) { p.removals = append(p.removals, s.RemovalsOf(queue)...) })
+	p := &ss.txLock.steps
+	p.removals = append(p.removals, ss.RemovalsOf(queue)...)
+}
+
+// RemovalsOf returns the Removals of a queue that are not done, or nil.
+func (ss *Shards) RemovalsOf(queue []byte) (rs Removals) {
+	if sh := ss.ByQueue(queue); sh.nextRemovalStep.Load() != 0 {
+		sh.Read(func(s *store.Shard) { rs = append(rs, s.RemovalsOf(queue)...) })
 	}
+	return rs
 }
 
 // RelyOnAllRemovals is RelyOnRemovals for some queues. among runs under a shard's lock.
