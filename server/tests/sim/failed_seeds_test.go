@@ -58,6 +58,7 @@ var failedSeeds = []failedGroup{
 	{"the check of traffic missed that a repeated push adds a flushed job anew", Run, []uint64{1798844000000891}},
 	{"JSCAN STATE scheduled believed a holder that had not heard of a NACK", onlyPart((*sim).compareProduction), []uint64{1798844000000910}},
 	{"the check of leases left out the separated node that had moved the job", Run, []uint64{7130}},
+	{"the check of a list expected an element that was pushed after the read", onlyPart((*sim).operate), []uint64{1798844000001348}},
 }
 
 func TestFailedSeeds(t *testing.T) {

@@ -41,6 +41,7 @@ type question struct {
 	*conn
 	command string
 	sentAt  int64
+	pushed  int    // how many elements were confirmed by then
 	answer  string // "" until it arrives
 }
 
@@ -60,7 +61,7 @@ func (q *question) complaint() string {
 
 // begin sends a command that may wait for ever. confirmed gets the reply unless it is an error, and may be nil.
 func (t *operator) begin(p *proc, command string, confirmed func(reply string)) *question {
-	q := &question{conn: p.connect(), command: command, sentAt: t.now}
+	q := &question{conn: p.connect(), command: command, sentAt: t.now, pushed: len(t.data.elements)}
 	q.onReply = func(reply string) {
 		q.answer = reply
 		q.hangUp()
@@ -265,8 +266,11 @@ func (t *operator) checkList() {
 	q, first := t.insist("LRANGE list 0 -1"), strings.Fields(firstPushed)
 	got := wordsIn(q.answer)
 	t.require(keptCheck, slices.Equal(first, got[:min(len(got), len(first))]), "%v, which should begin with %s", q, first)
-	for _, body := range t.data.elements {
+	for i, body := range t.data.elements {
 		at := slices.Index(got, body)
+		if at < 0 && i >= q.pushed { // its push may have run after the read
+			continue
+		}
 		t.require(keptCheck, at >= 0 && !slices.Contains(got[at+1:], body), "%v, which should have %s once", q, body)
 	}
 }
