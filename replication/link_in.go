@@ -196,6 +196,7 @@ func (in *inboundLink) receive() error {
 	if err := in.write(appendHelloFrame(nil, &self)); err != nil {
 		return err
 	}
+	defer l.endInbound(in.hello.ID)
 	for {
 		p := l.peer(in.hello.ID)
 		if p != nil {

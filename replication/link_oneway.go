@@ -3,6 +3,8 @@ package replication
 import (
 	"math"
 	"time"
+
+	"github.com/disqo/disqo/store/nodeset"
 )
 
 // A peer sends its messages over its own link. If a firewall blocks that link, the peer still answers pings, but no
@@ -66,6 +68,14 @@ func (p *peer) recordInbound(at int64) {
 	p.inboundAt.Store(at)
 	if p.uncounted.Load() {
 		p.countReply()
+	}
+}
+
+// endInbound notes that a node's own link has ended, so its replies count only when it has a new one. It may have forgotten this node,
+// and then relies on its votes running out.
+func (l *Links) endInbound(id nodeset.ID) {
+	if p := l.peer(id); p != nil {
+		p.inboundAt.Store(min(p.inboundAt.Load(), l.o.Now()-inboundFresh-1)) // hearsFrom still bridges the change to a new link
 	}
 }
 

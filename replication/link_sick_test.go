@@ -190,3 +190,14 @@ func TestAskForTwin(t *testing.T) {
 		m.requireWhole(t)
 	})
 }
+
+// A peer that has forgotten this node still replies to its pings. Under the majority rule, they must not count as votes.
+func TestRepliesAfterForgetDoNotCount(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		m := newTrio(t)
+		m.all[1].links.SetPeers(nil)
+		time.Sleep(testWait)
+		require.GreaterOrEqual(t, m.silence(0, 1), testWait)
+	})
+}

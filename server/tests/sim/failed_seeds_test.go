@@ -59,6 +59,7 @@ var failedSeeds = []failedGroup{
 	{"JSCAN STATE scheduled believed a holder that had not heard of a NACK", onlyPart((*sim).compareProduction), []uint64{1798844000000910}},
 	{"the check of leases left out the separated node that had moved the job", Run, []uint64{7130}},
 	{"the check of a list expected an element that was pushed after the read", onlyPart((*sim).operate), []uint64{1798844000001348}},
+	{"a leader counted the pongs of nodes that had forgotten it", Run, []uint64{1798844000001662}},
 }
 
 func TestFailedSeeds(t *testing.T) {

@@ -111,13 +111,20 @@ func TestLateVotersKeepTheMajority(t *testing.T) {
 	}
 }
 
-// The others forget a leader that they cannot reach. They must wait until it has noticed that.
+// The others forget a leader that does not hear of it. They must wait until its backing has ended.
 func TestForgottenLeaderEndsBeforeTheNextBegins(t *testing.T) {
 	t.Parallel()
+	t.Run("separated", func(t *testing.T) { forgetLeader(t, true) })
+	t.Run("its pings are answered", func(t *testing.T) { forgetLeader(t, false) })
+}
+
+func forgetLeader(t *testing.T, separated bool) {
 	s := threeVoters(t)
 	leader := s.leaderOf(s.procs[0])
 	others := without(s.procs, leader)
-	s.net.separate([]*proc{leader}, others)
+	if separated {
+		s.net.separate([]*proc{leader}, others)
+	}
 	s.recoverPanics(func() {
 		for _, p := range others {
 			p.strangers = []*proc{leader}

@@ -232,10 +232,12 @@ type links struct {
 	peers     *replication.NodeMap[*link]
 	order     []*link
 	maxOutbox int64 // bytes that may be on their way to a peer
+
+	removedAt map[*proc]int64 // of former peers
 }
 
 func newLinks(p *proc, o replication.Options) *links {
-	return &links{p: p, options: o, peers: replication.NewNodeMap[*link](nil), maxOutbox: p.s.profile.outbox}
+	return &links{p: p, options: o, peers: replication.NewNodeMap[*link](nil), maxOutbox: p.s.profile.outbox, removedAt: map[*proc]int64{}}
 }
 
 // to returns the link to a node, or nil.
@@ -287,6 +289,7 @@ func (ls *links) SetPeers(ids []nodeset.ID) {
 			to := ls.p.s.procByID(id)
 			l = &link{links: ls, from: ls.p, to: to, pong: ls.p.clock()}
 			l.onArrival = l.arrive
+			delete(ls.removedAt, to)
 			l.dial(0)
 		}
 		next[id] = l
@@ -295,7 +298,7 @@ func (ls *links) SetPeers(ids []nodeset.ID) {
 	ls.peers = replication.NewNodeMap(next)
 	for _, p := range ls.p.s.procs {
 		if l := was[p.id]; l != nil && next[p.id] == nil {
-			l.removed = true
+			l.removed, ls.removedAt[p] = true, ls.p.s.now
 			l.drop()
 		}
 	}
@@ -351,7 +354,11 @@ func (ls *links) State(id nodeset.ID) (st replication.LinkState) {
 // lastAnswer returns when the peer last replied, by the clock of the node that asks.
 func (l *link) lastAnswer() int64 {
 	s := l.from.s
-	return l.from.clock() - max(0, s.now-s.net.unreachableSince(l.from, l.to))
+	at := min(s.now, s.net.unreachableSince(l.from, l.to))
+	if removed, ok := l.to.links.removedAt[l.from]; ok { // a reply counts only while the peer has its own link
+		at = min(at, removed)
+	}
+	return l.from.clock() - (s.now - at)
 }
 
 // PostBatched implements node.Links. The latency of the network covers the wait.
