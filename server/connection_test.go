@@ -59,7 +59,7 @@ func TestHalfCloseTogetherWithCommands(t *testing.T) {
 // A consumer of a steady stream waits without watching its socket at first. It still gets its timeout and the replies to later
 // commands, and takes no job with it when it leaves.
 func TestConsumerOfASteadyStream(t *testing.T) {
-	t.Parallel()
+	// Not parallel: a process that another test forks would keep the closed socket open until it runs its program.
 	srv := servertest.Start(t)
 	producer := srv.Dial(t)
 	for range 20 {

@@ -22,7 +22,7 @@ const longPoll = "POST /v1/queues/q/jobs:get?wait=20s HTTP/1.1\r\nHost: 127.0.0.
 // A waiting client closes its connection, and a job is added right after that. The next consumer must get the job, and
 // this counts as its first delivery. This also holds for at-most-once jobs.
 func TestJobAfterDisconnectGoesToNextConsumer(t *testing.T) {
-	t.Parallel()
+	// Not parallel: a process that another test forks would keep the closed socket open until it runs its program.
 	srv := servertest.Start(t, "--http-port", "0")
 	root := srv.Dial(t)
 	web := "127.0.0.1:" + root.Info("server", "http_port")
