@@ -68,7 +68,7 @@ func (s *Session) Get(req *GetJob) {
 		s.Reply.Error(string(fault.ErrLeaving))
 	default:
 		if slices.ContainsFunc(req.Queues, s.Node.Shards.IsBusy) { // fetch has passed over those queues
-			req.Queues, skipped = s.skipOrAwait(slices.Concat(req.Queues, skipped), true)
+			req.Queues, skipped = s.skipEach(slices.Concat(req.Queues, skipped))
 		}
 		s.wait(req.Queues, skipped, req.Timeout, func(w *waiter) { w.extras = req.Extras })
 	}

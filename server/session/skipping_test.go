@@ -59,7 +59,7 @@ func oneLine(reply string) string { return strings.Join(strings.Fields(reply), "
 
 func TestConsumersSkipABusyList(t *testing.T) {
 	t.Parallel()
-	for _, command := range []string{"BRPOP empty small big 0", "BRPOP moved small 0", "BLMPOP 0 2 big small LEFT COUNT 9999", "GETJOB COUNT 5 FROM big small moved"} {
+	for _, command := range []string{"BRPOP empty small big 0", "BRPOP small moved 0", "BLMPOP 0 2 small big LEFT COUNT 9999", "GETJOB COUNT 5 FROM big small moved"} {
 		t.Run(command, func(t *testing.T) {
 			n := newSteppedNode(t)
 			n.do("RPUSH small a")
@@ -70,6 +70,23 @@ func TestConsumersSkipABusyList(t *testing.T) {
 				require.Contains(t, n.settled(), "$1 b")
 			})
 			require.Equal(t, 9, n.queued("moved"))
+		})
+	}
+}
+
+func TestBlockingPopKeepsTheOrderOfItsKeys(t *testing.T) {
+	t.Parallel()
+	for _, command := range []string{"BRPOP empty big moved small 0", "BLMPOP 0 2 moved small RIGHT"} {
+		t.Run(command, func(t *testing.T) {
+			n := newSteppedNode(t)
+			n.do("RPUSH small a")
+			n.duringRename(t, func() {
+				require.Empty(t, n.do(command))
+				n.another().do("RPUSH small b")
+				require.Empty(t, n.settled())
+			})
+			require.Contains(t, n.settled(), "$1 9")
+			require.Equal(t, 2, n.queued("small"))
 		})
 	}
 }

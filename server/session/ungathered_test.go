@@ -76,7 +76,7 @@ func TestWaitForALargeListEnds(t *testing.T) {
 
 func TestConsumersSkipALargeList(t *testing.T) {
 	t.Parallel()
-	for _, command := range []string{"BRPOP small large 0", "BRPOP new large small 0", "GETJOB FROM large small", "GETJOB NOHANG COUNT 9 FROM large small"} {
+	for _, command := range []string{"BRPOP small large 0", "BRPOP new small large 0", "GETJOB FROM large small", "GETJOB NOHANG COUNT 9 FROM large small"} {
 		t.Run(command, func(t *testing.T) {
 			c, _ := betweenStages(t)
 			c.send(command)
@@ -88,7 +88,7 @@ func TestConsumersSkipALargeList(t *testing.T) {
 
 func TestConsumersReturnToALargeList(t *testing.T) {
 	t.Parallel()
-	for _, command := range []string{"BRPOP new large 0", "BRPOPLPUSH large new 0", "BRPOPLPUSH small large 0", "GETJOB FROM large", "GETJOB NOHANG FROM large"} {
+	for _, command := range []string{"BRPOP new large 0", "BRPOP large small 0", "BRPOPLPUSH large new 0", "BRPOPLPUSH small large 0", "GETJOB FROM large", "GETJOB NOHANG FROM large"} {
 		t.Run(command, func(t *testing.T) {
 			c, leader := betweenStages(t)
 			c.send(command)
