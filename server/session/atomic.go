@@ -312,12 +312,6 @@ func (s *Session) beginLateSpan(t *transaction, span *listSpan) {
 // runBesideLists runs a command of an EXEC that has list commands. If a limit refuses a command about jobs, the later list
 // commands are not executed.
 func (s *Session) runBesideLists(span *listSpan, cmd *Command, args [][]byte) {
-	if span.byPosition && s.inTxLock() {
-		if err := s.checkPositions(cmd, args); err != nil {
-			s.RefuseList(err)
-			return
-		}
-	}
 	from := len(s.Reply.B)
 	if amplifiers[cmd.Name] && from > output.LargeReply {
 		// A client that is evicted later would never see what the next commands remove.

@@ -29,24 +29,25 @@ func TestCommandsForOtherKeysIgnoreABusyList(t *testing.T) {
 // A job that leaves a list during a long transaction shifts the positions of the others.
 func TestLongTransactionRemovesNothingUnread(t *testing.T) {
 	t.Parallel()
-	for _, row := range []struct{ commands, ackedIn, left string }{
-		{"MULTI,LRANGE q 0 1,RENAME big moved,LTRIM q 2 -1", "q", "*2 $1 b $1 c"},
-		{"WATCH q,LRANGE q 0 1,MULTI,RENAME big moved,LTRIM q 2 -1", "q", "*2 $1 b $1 c"},
-		{"MULTI,LINDEX q 1,RENAME big moved,LSET q 1 new", "q", "*2 $1 b $1 c"},
-		{"MULTI,LRANGE q 0 1,RENAME big moved,LTRIM q 2 -1", "other", "*1 $1 c"},
-		{"MULTI,RENAME big moved,LRANGE q 0 0,LTRIM q 1 -1", "q", "*1 $1 c"},
+	for _, row := range []struct{ commands, acked, left string }{
+		{"MULTI,LRANGE q 0 1,RENAME big moved,LTRIM q 2 -1", ":0", "*1 $1 c"},
+		{"WATCH q,LRANGE q 0 1,MULTI,RENAME big moved,LTRIM q 2 -1", ":0", "*1 $1 c"},
+		{"MULTI,LINDEX q 1,RENAME big moved,LSET q 1 new", ":1", "*2 $3 new $1 c"},
+		{"MULTI,RENAME big moved,LRANGE q 0 0,LTRIM q 1 -1", ":1", "*1 $1 c"},
+		{"MULTI,LRANGE other 0 0,RENAME big moved,LTRIM q 1 -1", ":1", "*1 $1 c"},
+		{"MULTI,LRANGE q 0 1,RENAME q r,LTRIM r 2 -1,RENAME r q", ":0", "*1 $1 c"},
 	} {
-		t.Run(row.commands+" "+row.ackedIn, func(t *testing.T) {
+		t.Run(row.commands, func(t *testing.T) {
 			n := newSteppedNode(t)
-			ids := map[string]string{"q": n.do("ADDJOB q a 0")[1:], "other": n.do("ADDJOB other a 0")[1:]}
+			id, acked := n.do("ADDJOB q a 0")[1:], ""
 			n.do("RPUSH q b c")
 			for command := range strings.SplitSeq(row.commands, ",") {
 				n.do(command)
 			}
-			n.onPause = func() { require.Equal(t, ":1\r\n", n.another().do("ACKJOB "+ids[row.ackedIn])) }
-			replies := n.do("EXEC")
+			n.onPause = func() { acked = n.another().do("ACKJOB " + id) }
+			require.NotContains(t, n.do("EXEC"), "-")
+			require.Equal(t, row.acked, oneLine(acked))
 			require.Equal(t, row.left, oneLine(n.another().do("LRANGE q 0 -1")))
-			require.Equal(t, strings.Contains(row.left, "b"), strings.Contains(replies, "not executed"))
 		})
 	}
 }

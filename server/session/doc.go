@@ -57,7 +57,7 @@
 //	transaction.go    MULTI and EXEC
 //	watch.go          WATCH
 //	atomic.go         makes a list command atomic, or those of an EXEC
-//	positions.go      refuses a removal by position if a list has changed during a long EXEC
+//	positions.go      keeps a long EXEC from pausing between a read and a removal by position
 //	additions.go      admits the additions of an EXEC together, after a dry run by package forecast
 //	deletions.go      runs DELJOB and QPURGE for the cluster after the additions of their EXEC
 //

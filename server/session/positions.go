@@ -2,38 +2,46 @@ package session
 
 import (
 	"github.com/disqo/disqo/server/command/catalog"
-	"github.com/disqo/disqo/server/internal/fault"
 	"github.com/disqo/disqo/server/session/route"
 )
 
 // A long transaction pauses between its steps, and an ACKJOB, a NACK or a timer may change its lists meanwhile. If it has read or watched
-// such a list before, a later LTRIM could delete an element that the client has not seen. So that command is refused.
+// such a list before, a later LTRIM could delete an element that the client has not seen. So it does not pause between those two commands.
 
-const errStalePositions fault.Reply = "ERR not executed: a job has entered or left a list during this long EXEC, so its positions have changed; read it again"
+// commandRange has the commands of a transaction from first up to, but not including, end.
+type commandRange struct{ first, end int }
 
-// checkPositions is called before each command in the transaction lock, if any of them is Command.ByPosition. It notes what
-// the command reads, or returns why it must not run.
-func (s *Session) checkPositions(cmd *Command, args [][]byte) error {
-	switch lock := s.atomic.lock; {
-	case cmd.ByPosition && lock.ReadsAreStale() && lock.HasRead(args[1]):
-		return errStalePositions
-	case cmd.Lists == route.MovesToList && lock.HasRead(args[1]): // RENAME keeps the positions
-		lock.NoteRead(args[2])
-	case cmd.Flags&catalog.Write == 0:
-		names, _ := cmd.QueuesIn(args, s.Config.Get()) // the command itself reports an error
-		for _, name := range names {
-			lock.NoteRead(name)
+func (r commandRange) has(number int) bool { return r.first <= number && number < r.end }
+
+// findFixedPositions returns the commands during which the positions in a list must not shift.
+func (s *Session) findFixedPositions(t *transaction) commandRange {
+	fixed, number := commandRange{first: t.n}, 0
+	readAt := map[string]int{} // the first command that has seen the positions in each list
+	noteRead := func(list []byte, at int) {
+		if earlier, read := readAt[string(list)]; !read || at < earlier {
+			readAt[string(list)] = at
 		}
 	}
-	return nil
-}
-
-// noteWatched counts the watched lists of a transaction as read.
-func (s *Session) noteWatched(t *transaction, span *listSpan) {
-	if !span.byPosition || !s.inTxLock() {
-		return
-	}
 	for i := range t.watched {
-		s.atomic.lock.NoteRead(t.watched[i].list)
+		noteRead(t.watched[i].list, 0)
 	}
+	for cmd, args := range s.commandsOf(t) {
+		switch {
+		case cmd.ByPosition:
+			if at, read := readAt[string(args[1])]; read {
+				fixed = commandRange{min(fixed.first, at), number}
+			}
+		case cmd.Lists == route.MovesToList: // RENAME keeps the positions
+			if at, read := readAt[string(args[1])]; read {
+				noteRead(args[2], at)
+			}
+		case cmd.Flags&catalog.Write == 0:
+			names, _ := cmd.QueuesIn(args, s.Config.Get()) // the command itself reports an error
+			for _, name := range names {
+				noteRead(name, number)
+			}
+		}
+		number++
+	}
+	return fixed
 }

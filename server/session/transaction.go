@@ -159,16 +159,22 @@ func Exec(s *Session, _ [][]byte) {
 			s.Reply.NullArray()
 			return
 		}
-		s.noteWatched(t, &lists)
 		if lists.last < 0 {
 			s.endTxLock()
 		}
+	}
+	var fixed commandRange
+	if lists.byPosition {
+		fixed = s.findFixedPositions(t)
 	}
 	s.Out.BeginExec(t.n)
 	limit := len(s.Reply.B) + s.Out.ReplyLimit()
 	for i, args := range t.commands() {
 		if i == lists.first && i > 0 && lists.err == nil {
 			s.beginLateSpan(t, &lists)
+		}
+		if s.inTxLock() {
+			s.atomic.lock.ForbidPauses(fixed.has(i))
 		}
 		s.execOne(i, args, limit, &lists)
 		if i == lists.last {

@@ -8,8 +8,9 @@ import (
 	"github.com/disqo/disqo/store"
 )
 
-// A queue is busy while a long TxLock has it (steps.go), or while it waits for its turn among many lists that have expired. A client's command waits for that, without
-// a lock. Each step has a deadline, so the wait ends. Timers and the messages of peers never wait, and must not use these methods.
+// A queue is busy while a long TxLock has it (steps.go), or while it waits for its turn among many lists that have expired.
+// A client's command waits for that, without a lock. Each step has a deadline, so the wait ends. Timers and the messages of peers
+// never wait, and must not use these methods.
 
 // ErrBusy says that a change has not run because its queue is busy. It is for consumers, which have a timeout or other queues to look after.
 var ErrBusy = errors.New("node: the queue is busy")

@@ -6,7 +6,6 @@
 //	txlock.go         how several changes become one
 //	steps.go          how a very long TxLock lets others use its shards
 //	busy.go           how a command waits for the queues of such work
-//	read_set.go       whether others have changed what such work has read
 //	replacement.go    other nodes hear of removals only after the additions that replace them
 //	journal.go        positions in the AOF, and the space that a change reserves there
 //	post.go           send the messages of a change

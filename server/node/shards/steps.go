@@ -28,6 +28,7 @@ type stepping struct {
 	locked      bool     // it has locked its queues
 	shards      []*Shard // in which it has taken steps
 	unpaused    int      // jobs that it has changed since its last pause
+	noPauses    bool     // see ForbidPauses
 
 	deferred     []deferredStep // see large.go
 	deferredJobs int
@@ -148,8 +149,14 @@ func (ss *Shards) Pause() {
 	_ = h.pause(Reservation{}, h.shards[0], func(*store.Shard, int64) bool { return true }) // only a reservation can fail
 }
 
+// ForbidPauses says whether the next changes must keep the shards, however long they take.
+func (h *TxLock) ForbidPauses(forbid bool) { h.steps.noPauses = forbid }
+
 // pause opens the gates until a shard is ready, and the AOF has the records so far and space for need.
 func (h *TxLock) pause(need Reservation, sh *Shard, ready func(s *store.Shard, now int64) bool) error {
+	if h.steps.noPauses {
+		return nil
+	}
 	h.openGates()
 	defer h.closeGates()
 	h.carryOut()

@@ -25,7 +25,6 @@ type TxLock struct {
 	queues   [][]byte // that the owner has named
 	scope    Scope
 	busy     busyPolicy
-	reads    readSet
 	steps    stepping
 	shards   []*Shard      // in the order in which they are locked
 	journal  *Journal      // the AOF, or nil; it is not switched off while the gates are closed
@@ -126,18 +125,12 @@ func (h *TxLock) closeGates() (mayBeBusy bool) {
 		sh.txLocked, mayBeBusy = true, mayBeBusy || sh.store.MayBeBusy()
 		sh.mu.Unlock()
 	}
-	if h.steps.locked {
-		h.compareVersions()
-	}
 	h.journal = h.outer.journal.Load()
 	return mayBeBusy
 }
 
 // openGates appends the records so far, and frees the shards.
 func (h *TxLock) openGates() {
-	if h.steps.locked {
-		h.saveVersions()
-	}
 	h.flush()
 	for _, sh := range h.shards {
 		sh.mu.Lock()
@@ -170,7 +163,7 @@ func (h *TxLock) carryOut() {
 
 // reset prepares the next use.
 func (h *TxLock) reset() {
-	h.busy, h.reads = busyPolicy{}, readSet{queues: emptied(h.reads.queues)}
+	h.busy = busyPolicy{}
 	h.queues, h.scope, h.steps, h.shards = emptied(h.queues), NamedQueues, stepping{}, h.shards[:0]
 	h.journal, h.fx.Unserved, h.serving, h.after, h.logged = nil, nil, false, nil, AOFPos{}
 }
@@ -190,6 +183,7 @@ func emptied[T any](list []T) []T {
 // even after a panic.
 func (h *TxLock) release() {
 	defer h.openGates()
+	h.ForbidPauses(false)
 	if len(h.steps.deferred) > 0 {
 		h.tellDeferred()
 	}
