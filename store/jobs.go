@@ -52,7 +52,7 @@ func (s *Shard) Return(now int64, id *jobid.ID, lease int64, turn uint8, fx *Eff
 }
 
 // Kick puts up to n dead jobs of a queue back, the oldest first. See [protocol.Shard.Kick].
-func (s *Shard) Kick(now int64, name []byte, after int64, n int, fx *Effects) (done int, last int64) {
+func (s *Shard) Kick(now int64, name []byte, after Place, n int, fx *Effects) (done int, last Place) {
 	return s.layers.Kick(now, name, after, n, fx)
 }
 

@@ -86,3 +86,24 @@ func TestLongKickLetsTheHoldersCatchUp(t *testing.T) {
 		require.Equal(t, []int{1024}, waitsAt)
 	}
 }
+
+// Jobs that different nodes add in the same millisecond have equal creation times. A batch may end between them.
+func TestKickTakesAllJobsOfTheSameAge(t *testing.T) {
+	t.Parallel()
+	c, n, _ := nodetest.ElectedCluster(t)
+	var ids []jobid.ID
+	for range shards.FetchBatch {
+		for _, producer := range c.Nodes {
+			ids = append(ids, producer.Add("q", 0))
+		}
+	}
+	c.Run(time.Second)
+	for i := range ids {
+		_, err := nodetest.BuryHere(c.Nodes[i%len(c.Nodes)].Node, &ids[i], "why")
+		require.NoError(t, err)
+	}
+	c.Run(time.Second)
+	kicked, err := n.Queues.Kick([]byte("q"), len(ids), func() {}, &shards.AOFPos{})
+	require.NoError(t, err)
+	require.Equal(t, len(ids), kicked)
+}

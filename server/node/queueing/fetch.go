@@ -117,7 +117,8 @@ const kickWindow = 16 * shards.FetchBatch
 // Kick puts up to count dead jobs of a queue back, the oldest first, and returns how many. It calls awaitHolders after each
 // kickWindow jobs.
 func (qs *Queues) Kick(name []byte, count int, awaitHolders func(), logged *shards.AOFPos) (kicked int, err error) {
-	for after := int64(0); kicked < count; {
+	var after store.Place
+	for kicked < count {
 		if kicked > 0 && kicked%kickWindow == 0 {
 			awaitHolders()
 		}

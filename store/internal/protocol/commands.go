@@ -365,25 +365,25 @@ func (s *Shard) Bury(now int64, id *jobid.ID, b Blame, fx *model.Effects) bool {
 	return true
 }
 
-// Kick puts up to n dead jobs of a queue back, the oldest first. It takes only jobs that were created after a time, in
-// nanoseconds, and returns the creation time of the last one. So a job that dies again meanwhile is not taken twice.
-func (s *Shard) Kick(now int64, name []byte, after int64, n int, fx *model.Effects) (done int, last int64) {
+// Kick puts up to n dead jobs of a queue back, the oldest first. It takes only jobs that come after a place (zero at first),
+// and returns the place of the last one. So a job that dies again meanwhile is not taken twice.
+func (s *Shard) Kick(now int64, name []byte, after model.Place, n int, fx *model.Effects) (done int, last model.Place) {
 	q := s.Lookup(name)
 	if q == nil {
 		return 0, after
 	}
 	var list []uint32
-	q.ScanDead(func(h uint32) bool {
-		if s.Slot(h).Created() > after && s.Attributes(h).Generation() < lastGeneration {
-			list = append(list, h)
+	last = after
+	s.ScanDeadAfter(q, after, func(h uint32, p model.Place) bool {
+		if s.Attributes(h).Generation() < lastGeneration {
+			list, last = append(list, h), p
 		}
 		return len(list) < n
 	})
 	for _, h := range list {
-		after = s.Slot(h).Created()
 		s.kick(now, h, fx)
 	}
-	return len(list), after
+	return len(list), last
 }
 
 // KickJob puts a dead job back, and reports whether it was dead.

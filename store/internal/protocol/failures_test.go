@@ -231,7 +231,7 @@ func TestKickTakesOldestFirst(t *testing.T) {
 }
 
 func kickQueue(r *storetest.Shard, queue string, n int) int {
-	done, _ := r.S.Kick(r.Now, []byte(queue), 0, n, &r.Fx)
+	done, _ := r.S.Kick(r.Now, []byte(queue), model.Place{}, n, &r.Fx)
 	r.Check()
 	return done
 }

@@ -275,8 +275,21 @@ func (s *Registry) selected(f *Filter, h uint32) *model.Job {
 // DeadAfter calls yield with up to n dead jobs of a queue that come after a place, the oldest first, and returns how many.
 func (s *Registry) DeadAfter(name []byte, after model.Place, n int, yield func(*model.Job, model.Place)) (visited int) {
 	q := s.Lookup(name)
-	if q == nil || q.dead == nil {
+	if q == nil {
 		return 0
+	}
+	s.ScanDeadAfter(q, after, func(h uint32, p model.Place) bool {
+		yield(s.JobView(h), p)
+		visited++
+		return visited < n
+	})
+	return visited
+}
+
+// ScanDeadAfter calls yield with the dead jobs that come after a place, the oldest first, until yield returns false.
+func (s *Registry) ScanDeadAfter(q *Queue, after model.Place, yield func(h uint32, p model.Place) bool) {
+	if q.dead == nil {
+		return
 	}
 	placeOf := func(h uint32) model.Place { return model.Place{Created: s.Slot(h).Created(), ID: *s.Slot(h).ID()} }
 	first, ok := q.dead.GetAt(sort.Search(q.dead.Len(), func(i int) bool {
@@ -284,11 +297,6 @@ func (s *Registry) DeadAfter(name []byte, after model.Place, n int, yield func(*
 		return placeOf(h).Compare(after) > 0
 	}))
 	if ok {
-		q.dead.Ascend(first, func(h uint32) bool {
-			yield(s.JobView(h), placeOf(h))
-			visited++
-			return visited < n
-		})
+		q.dead.Ascend(first, func(h uint32) bool { return yield(h, placeOf(h)) })
 	}
-	return visited
 }
