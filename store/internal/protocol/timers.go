@@ -29,7 +29,7 @@ func (s *Shard) Tick(now int64, budget int, fx *model.Effects) (more bool) {
 		budget -= n
 		more = s.FireTimers(now, n, func(h uint32) { s.timerFired(now, h, fx) })
 		if !more {
-			return len(s.resuming) > 0
+			return len(s.resuming) > 0 || s.Rebuilding()
 		}
 	}
 	return true

@@ -272,3 +272,15 @@ func TestPushBeyondAQuotaLeavesNoFinishedJob(t *testing.T) {
 	require.Zero(t, r.S.Len(storetest.ListName))
 	require.Nil(t, r.S.Finished().Find(&specs[0].ID))
 }
+
+// The timers yield the processor between two steps only if Tick reports more work.
+func TestTickReportsAnUnfinishedRebuild(t *testing.T) {
+	r := storetest.NewShard(t)
+	for range 5000 {
+		r.Add(r.Spec("q", "b"))
+	}
+	r.S.SetRulebook(r.Now, storetest.SameRules{Rules: &model.Rules{Active: 1}}, storetest.EveryQueue)
+	require.True(t, r.S.Tick(r.Now, 1, &r.Fx))
+	require.False(t, r.S.Tick(r.Now, 1, &r.Fx))
+	require.False(t, r.S.Rebuilding())
+}
