@@ -35,6 +35,9 @@ func (s *Shard) Relink(now int64, changed nodeset.Set) { s.layers.Relink(now, ch
 // CatchUp goes on with sending to the nodes that Relink has named. See [protocol.Shard.CatchUp].
 func (s *Shard) CatchUp(now int64, fx *Effects) (more bool) { return s.layers.CatchUp(now, fx) }
 
+// OwesSettings reports whether CatchUp has more to send than the locations of jobs.
+func (s *Shard) OwesSettings() bool { return s.layers.OwesSettings() }
+
 // NoteMissed is called when this node has no space for a message that its sender repeats only over a new link.
 func (s *Shard) NoteMissed(from uint16) { s.layers.NoteMissed(from) }
 

@@ -188,15 +188,7 @@ func (l *Leader) Work() {
 // pausesForClients reports whether the next step must wait, because its messages would delay commands and replies on the link to one of
 // some nodes. lastStep is in milliseconds. Other bulk may cause the delay, so gathering only slows down.
 func (l *Leader) pausesForClients(nodes nodeset.Set, lastStep int64) bool {
-	if l.clock.Now() >= lastStep+delayedPause {
-		return false
-	}
-	for node := range nodes.Each {
-		if !l.peers.HaveRoom(nodeset.Of(node)) || l.peers.Link(node).Delayed {
-			return true
-		}
-	}
-	return false
+	return l.clock.Now() < lastStep+delayedPause && l.peers.AreDelayed(nodes)
 }
 
 // gatherStep takes the next step of a pass, or begins one. It reports false if there is nothing to do now.

@@ -54,6 +54,16 @@ func (p *Peers) HaveRoom(peers nodeset.Set) bool {
 	return true
 }
 
+// AreDelayed reports whether more bulk would hold up commands and replies on the link to one of some peers.
+func (p *Peers) AreDelayed(peers nodeset.Set) bool {
+	for peer := range peers.Each {
+		if !p.HaveRoom(nodeset.Of(peer)) || p.Link(peer).Delayed {
+			return true
+		}
+	}
+	return false
+}
+
 // LinksAreFull reports whether there are peers that take copies, but no link to one of them has room for more.
 func (p *Peers) LinksAreFull() bool {
 	v := p.view.Load()

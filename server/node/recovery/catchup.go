@@ -1,7 +1,11 @@
 package recovery
 
 import (
+	"runtime"
+	"slices"
+
 	"github.com/disqo/disqo/server/node/peers"
+	"github.com/disqo/disqo/server/node/shards"
 	"github.com/disqo/disqo/store"
 	"github.com/disqo/disqo/store/nodeset"
 )
@@ -11,6 +15,10 @@ import (
 
 const (
 	catchUpSteps = 256 // of one upkeep
+
+	// If only the locations of jobs are left, an upkeep takes fewer steps, because the messages of other queues wait behind them.
+	locationSteps        = 16 // a peer applies so many within some tens of milliseconds
+	delayedLocationSteps = 2  // if a peer has not read those of the last upkeep
 
 	// The pause before peers are asked to repeat what this node had no space for, in milliseconds. It doubles while that
 	// goes on, but stays below the time after which a peer that is short of memory forgets a setting.
@@ -34,8 +42,13 @@ type catchUp struct {
 func (rc *Recovery) CatchUp() {
 	rc.refillKeys()
 	c := &rc.catchUp
+	if !c.pending {
+		return
+	}
+	budget := rc.locationBudget()
 	for steps, idle := 0, 0; c.pending && steps < catchUpSteps; {
-		if rc.mustPause(steps) {
+		sentEnough := steps >= budget && !slices.ContainsFunc(rc.shards.All(), owesSettings)
+		if sentEnough || rc.mustPause(steps) {
 			return
 		}
 		more, sent := false, false
@@ -58,6 +71,21 @@ func (rc *Recovery) mustPause(steps int) bool {
 	backlog, capacity := rc.peers.Outboxes()
 	busy := steps > 0 && backlog > peers.BulkBacklog
 	return busy || !capacity
+}
+
+// locationBudget returns after how many steps this upkeep sends no more locations. The size of an outbox cannot decide that,
+// because the kernel holds megabytes.
+func (rc *Recovery) locationBudget() int {
+	if rc.peers.AreDelayed(rc.peers.View().Available()) {
+		return delayedLocationSteps
+	}
+	return locationSteps
+}
+
+// owesSettings reports whether a shard has more to send than locations. A peer needs that before it delivers, so it is not held back.
+func owesSettings(sh *shards.Shard) (owes bool) {
+	sh.Read(func(s *store.Shard) { owes = s.OwesSettings() })
+	return owes
 }
 
 // askAgain asks peers to repeat everything, if this node had no space for a message that they send only once.
@@ -98,6 +126,7 @@ func (rc *Recovery) Owed(id string, backFor int64) (sum int) {
 	for _, sh := range rc.shards.All() {
 		for pos, work := int64(0), 0; pos >= 0; sum += work {
 			sh.Read(func(s *store.Shard) { pos, work = s.Owed(peer.Number, before, pos, owedBatch) })
+			runtime.Gosched() // lets clients run while the lock is free
 		}
 	}
 	return sum

@@ -112,6 +112,45 @@ func TestCatchUpWaitsForTheLink(t *testing.T) {
 	require.Equal(t, queues, b.Shards.Queues())
 }
 
+// A peer that is behind with reading gets all settings at once, but the locations of a backlog only slowly.
+func TestCatchUpSlowsDownOnADelayedLink(t *testing.T) {
+	t.Parallel()
+	const jobs, queues = 45_000, 20_000
+	c := nodetest.NewCluster(t, 2)
+	a, b := c.Nodes[0], c.Nodes[1]
+	c.Run(time.Second)
+	a.AddBacklog(jobs, 1, 2, 300)
+	b.Unread = 1 << 20
+	catchUp := func() (bytes int) {
+		before := c.Bytes
+		a.Recovery.CatchUp()
+		return c.Bytes - before
+	}
+	relink := func() {
+		b.Resets++
+		a.UpdateView()
+		a.Recovery.Relink()
+	}
+	relink()
+	first, second := catchUp(), catchUp()
+	require.Positive(t, second)
+	b.Unread = 0
+	require.Greater(t, catchUp(), first+second)
+	require.Positive(t, catchUp(), "even a free link does not get all in one upkeep")
+	require.Zero(t, catchUp())
+
+	for i := range queues {
+		require.NoError(t, a.Queues.SetPause(fmt.Append(nil, "q", i), store.PauseIn, true, &shards.AOFPos{}))
+	}
+	c.Wire, b.Unread = nil, 1<<20
+	relink()
+	catchUp()
+	for _, deliver := range c.Wire {
+		deliver()
+	}
+	require.GreaterOrEqual(t, b.Shards.Queues(), queues)
+}
+
 // Settings that fill a node without queues and peers are refused, and then forgotten.
 func TestSettingsDoNotKeepANodeFull(t *testing.T) {
 	t.Parallel()

@@ -47,6 +47,12 @@ func (r *round[Position]) owes(node uint16) bool {
 	return underWay || r.next.Has(node)
 }
 
+// hasWork reports whether this round or the next one has something for any node.
+func (r *round[Position]) hasWork() bool {
+	underWay := !r.done && !r.to.Empty()
+	return underWay || !r.next.Empty()
+}
+
 func (c *catchUp) add(nodes nodeset.Set) {
 	c.entries.next, c.locations.next = c.entries.next.Or(nodes), c.locations.next.Or(nodes)
 	c.lists.next, c.tails.next = c.lists.next.Or(nodes), c.tails.next.Or(nodes)
@@ -55,6 +61,12 @@ func (c *catchUp) add(nodes nodeset.Set) {
 // pending reports whether something is still to be sent.
 func (c *catchUp) pending() bool {
 	return c.entries.begin() || c.lists.begin() || c.tails.begin() || c.locations.begin()
+}
+
+// OwesSettings reports whether CatchUp has more to send than the locations of jobs.
+func (s *Shard) OwesSettings() bool {
+	c := &s.catchUp
+	return c.entries.hasWork() || c.lists.hasWork() || c.tails.hasWork()
 }
 
 // locationStep is how many positions of jobs one CatchUp visits.
