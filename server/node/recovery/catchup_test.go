@@ -151,6 +151,24 @@ func TestCatchUpSlowsDownOnADelayedLink(t *testing.T) {
 	require.GreaterOrEqual(t, b.Shards.Queues(), queues)
 }
 
+// A node that sees no progress stops waiting, and reports ready too early.
+func TestOwedWorkFallsWithEachAnnouncement(t *testing.T) {
+	t.Parallel()
+	c := nodetest.NewCluster(t, 2)
+	a, b := c.Nodes[0], c.Nodes[1]
+	c.Run(time.Second)
+	a.AddBacklog(20_000, 1, 2, 300)
+	b.Unread = 1 << 20
+	b.Resets++
+	a.UpdateView()
+	a.Recovery.Relink()
+	for range 3 {
+		owed := a.Recovery.Owed(b.Self.ID(), 0)
+		a.Recovery.CatchUp()
+		require.Less(t, a.Recovery.Owed(b.Self.ID(), 0), owed)
+	}
+}
+
 // Settings that fill a node without queues and peers are refused, and then forgotten.
 func TestSettingsDoNotKeepANodeFull(t *testing.T) {
 	t.Parallel()

@@ -48,10 +48,9 @@ func (r *round[Position]) owes(node uint16) bool {
 }
 
 // hasWork reports whether this round or the next one has something for any node.
-func (r *round[Position]) hasWork() bool {
-	underWay := !r.done && !r.to.Empty()
-	return underWay || !r.next.Empty()
-}
+func (r *round[Position]) hasWork() bool { return r.isUnderWay() || !r.next.Empty() }
+
+func (r *round[Position]) isUnderWay() bool { return !r.done && !r.to.Empty() }
 
 func (c *catchUp) add(nodes nodeset.Set) {
 	c.entries.next, c.locations.next = c.entries.next.Or(nodes), c.locations.next.Or(nodes)
@@ -169,7 +168,7 @@ func (s *Shard) Owed(node uint16, before, pos int64, n int) (next int64, work in
 	c, r := &s.catchUp, &s.repair
 	sending := c.entries.owes(node) || c.lists.owes(node) || c.tails.owes(node) || c.locations.owes(node)
 	if sending && pos == 0 {
-		work++
+		work = 1 + s.unannounced(node)
 	}
 	if s.View().Full.Has(node) {
 		return -1, work
@@ -185,6 +184,18 @@ func (s *Shard) Owed(node uint16, before, pos int64, n int) (next int64, work in
 		}
 	})
 	return next, work
+}
+
+// unannounced returns how many positions CatchUp must still visit until a node has the locations of all jobs.
+func (s *Shard) unannounced(node uint16) (positions int) {
+	r, all := &s.catchUp.locations, int(s.HandleLimit())
+	if r.owes(node) && r.isUnderWay() {
+		positions = max(0, all-int(r.at))
+	}
+	if r.next.Has(node) {
+		positions += all
+	}
+	return positions
 }
 
 // mustCopy reports whether this node makes copies of a job, or is about to.
