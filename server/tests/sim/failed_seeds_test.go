@@ -60,6 +60,7 @@ var failedSeeds = []failedGroup{
 	{"the check of leases left out the separated node that had moved the job", Run, []uint64{7130}},
 	{"the check of a list expected an element that was pushed after the read", onlyPart((*sim).operate), []uint64{1798844000001348}},
 	{"a leader counted the pongs of nodes that had forgotten it", Run, []uint64{1798844000001662}},
+	{"a thawed holder ended a takeover by naming an owner that had lost the job", onlyPart((*sim).operate), []uint64{1798872000000133}},
 }
 
 func TestFailedSeeds(t *testing.T) {

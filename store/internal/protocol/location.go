@@ -262,6 +262,8 @@ func (s *Shard) queuedElsewhere(now int64, h uint32, a *announcement, fx *model.
 		}
 	case j.State() == table.StateQueued:
 		s.resolveConflict(now, h, a, fx)
+	case !forced && s.namesDoubtedOwner(h, a):
+		c.Observe(a.Number) // so that the sender believes the new owner
 	default:
 		ownLease := j.State().In(table.BusyStates)
 		switch {
@@ -280,6 +282,14 @@ func (s *Shard) queuedElsewhere(now int64, h uint32, a *announcement, fx *model.
 			s.JournalState(h, false, fx) // or the lease would be back after a restart
 		}
 	}
+}
+
+// namesDoubtedOwner reports whether a third node says that an ownerless job is still at its last owner, which could say so itself.
+// That must not end the takeover: the sender may have missed the owner's restart.
+func (s *Shard) namesDoubtedOwner(h uint32, a *announcement) bool {
+	c := s.Copies(h)
+	takesOver := c.Is(table.FlagUnclaimed) && (c.Asked() == table.InLine || c.WaitsForAnswer())
+	return takesOver && !a.firstHand() && a.Node == c.Node() && s.answers(a.Node)
 }
 
 // resolveConflict is called when another node is said to have a job that is queued here. If the announcement is fresh and

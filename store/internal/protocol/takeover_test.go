@@ -341,3 +341,22 @@ func TestNodeHoldsTheJobsOfABackupOfAnotherNode(t *testing.T) {
 	storetest.RestartFromLog(other, protocol.Trust{Peers: true}, storetest.LogSnapshot(m.Nodes[0])...)
 	require.Equal(t, 3, other.S.Holders(other.S.Handle(&id)).Len())
 }
+
+// A holder that has missed the owner's restart repeats the old location, and then dies.
+func TestOutdatedLocationDoesNotEndATakeover(t *testing.T) {
+	t.Parallel()
+	m := storetest.NewMesh(t, 3)
+	id, _ := m.Nodes[0].Add(m.Spec("q", "job", 3, 3, 300))
+	m.Pass(10)
+	m.Nodes[0].Start()
+	m.UpdateViews()
+	n := m.Nodes[1]
+	outdated := &wire.Queued{Location: wire.Location{ID: id, Node: n.NumberOf(0), Number: m.CopiesAt(id, 1).Number() + 1, Left: 300_000}}
+	n.Apply(func(s *protocol.Shard) {
+		require.NoError(t, s.Receive(m.Now, n.NumberOf(0), wire.Wrap(&wire.Dropped{ID: id, Asked: true}), &n.Fx))
+		require.NoError(t, s.Receive(m.Now, n.NumberOf(2), wire.Wrap(outdated), &n.Fx))
+	})
+	m.Nodes[2].Alive = false
+	m.Pass(3000)
+	require.Equal(t, []string{"job"}, n.Fetch("q", 1))
+}
