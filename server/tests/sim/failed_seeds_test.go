@@ -61,6 +61,7 @@ var failedSeeds = []failedGroup{
 	{"the check of a list expected an element that was pushed after the read", onlyPart((*sim).operate), []uint64{1798844000001348}},
 	{"a leader counted the pongs of nodes that had forgotten it", Run, []uint64{1798844000001662}},
 	{"a thawed holder ended a takeover by naming an owner that had lost the job", onlyPart((*sim).operate), []uint64{1798872000000133}},
+	{"a NACK that a partition had held up freed the slot of a later delivery", Run, []uint64{1798872000000282}},
 }
 
 func TestFailedSeeds(t *testing.T) {

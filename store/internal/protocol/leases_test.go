@@ -352,6 +352,25 @@ func TestAnotherLeadersNackFreesNoSlot(t *testing.T) {
 	}
 }
 
+// A holder has taken a NACK in a partition. Its message arrives after the leader has delivered the job again.
+func TestNackOfAnEarlierDeliveryFreesNoSlot(t *testing.T) {
+	t.Parallel()
+	for redeliveries, free := range map[uint16]int{0: 0, 1: 1} {
+		m := storetest.NewMesh(t, 2)
+		m.Lead(0)
+		leader, id := takeOnlySlot(m)
+		m.Pass(11_000)
+		require.Len(t, leader.Fetch("q", 1), 1)
+		other := leader.NumberOf(1)
+		leader.Apply(func(s *protocol.Shard) {
+			at := wire.Location{ID: id, Node: other, Number: s.Copies(s.Handle(&id)).Number() + table.ClientWeight, Left: 1000}
+			at.Counts.Nacks, at.Counts.Redeliveries = 1, redeliveries
+			protocol.OnLeased(s, m.Now, other, &wire.Leased{Location: at, BackingOff: true, ByClient: true}, &leader.Fx)
+		})
+		require.Len(t, leader.Fetch("q", 1), free, "the holder knows of %d redeliveries", redeliveries)
+	}
+}
+
 // The leader counts the leases of its predecessor by its copies. So if there is a copy too many, another node drops one.
 func TestSurplusCopyFreesNoSlot(t *testing.T) {
 	t.Parallel()

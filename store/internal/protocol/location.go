@@ -92,6 +92,14 @@ func (a *announcement) bringsNews(j *table.Slot, c *table.Copies) bool {
 	return a.Counts.Nacks > j.Counts().Nacks || a.Counts.Redeliveries > j.Counts().Redeliveries || table.Later(a.Number, c.Number())
 }
 
+// takesBack reports whether the job is said to be with no consumer.
+func (a *announcement) takesBack() bool { return a.kind == table.LocationQueued || a.backingOff }
+
+// endsEarlierDelivery reports whether a node has taken a job back without knowing of its latest delivery, for example in a partition.
+func (a *announcement) endsEarlierDelivery(j *table.Slot) bool {
+	return a.takesBack() && a.Counts.Redeliveries < j.Counts().Redeliveries
+}
+
 // concernsThirdNode reports whether the job was last known to be at a node that the sender may not know. An announcement
 // that a client has caused is passed on to that node. That is needed after a holder has taken over.
 func (a *announcement) concernsThirdNode(now int64, c *table.Copies) bool {
@@ -166,7 +174,7 @@ func (s *Shard) receiveLocation(now int64, a *announcement, fx *model.Effects) {
 	nacked := a.Counts.Nacks > j.Counts().Nacks && a.Counts.Redeliveries >= j.Counts().Redeliveries && !a.newFailures
 	switch c := s.Copies(h); {
 	case !j.IsBusy(now):
-	case !a.bringsNews(j, c):
+	case !a.bringsNews(j, c), a.endsEarlierDelivery(j) && s.countsForLimits(j):
 		a.byClient = false // the lease here began after that command
 	// The commands may as well concern deliveries on the other side of a partition, so a leader frees no slot on a guess.
 	case a.firstHand() && table.FollowsClient(a.Number, c.Number()) && !s.countsForLimits(j):
@@ -178,7 +186,7 @@ func (s *Shard) receiveLocation(now int64, a *announcement, fx *model.Effects) {
 	} else {
 		s.leasedElsewhere(now, h, a, fx)
 	}
-	if takenBack := a.kind == table.LocationQueued || a.backingOff; takenBack && hadLease && j.State() != table.StateLeased {
+	if a.takesBack() && hadLease && j.State() != table.StateLeased {
 		s.NoteLapse(h)
 	}
 	if s.Copies(h).Node() != nodeset.Self && j.IsActive() {
