@@ -50,6 +50,7 @@ func CountQueue(s *session.Session, args [][]byte) {
 	name := args[1]
 	count := nodeCount{Handover: s.Node.Queries.ShareOf(name).Moving, Serves: s.ServesQueue(name)}
 	st, memory, known := s.Node.Shards.QueueStatAndMemory(name)
+	count.Handover = count.Handover || s.Node.Queries.ShareOf(name).Moving // it may have begun meanwhile
 	count.Memory = nodeMemory{memory.Jobs, memory.Finished, st.Held.Jobs, st.Held.Jobs > int64(st.Elements)}
 	if known {
 		events := &st.Counts.Events
@@ -90,11 +91,15 @@ func countOnce(q *session.FanOut, name []byte, allStates bool) (c tally, err err
 // least once. Its last call sees each job at one node, as the result does.
 func tallyQueue(s *session.Session, q *session.FanOut, name []byte, allStates bool, read func() error) (tally, error) {
 	deadline := s.Node.Waits.DeadlineIn(handoverWait)
-	c, err := countOnce(q, name, allStates)
-	for err == nil && c.handover && !deadline.Passed() {
-		clock.ReceiveBy[struct{}](s.Node.Waits.DeadlineIn(handoverPause), nil)
-		c, err = countOnce(q, name, allStates)
+	countSettled := func() (tally, error) { // a takeover can begin in any round
+		for {
+			if c, err := countOnce(q, name, allStates); err != nil || !c.handover || deadline.Passed() {
+				return c, err
+			}
+			clock.ReceiveBy[struct{}](s.Node.Waits.DeadlineIn(handoverPause), nil)
+		}
 	}
+	c, err := countSettled()
 	quiet := c.Live && c.Idle > 1 // a move counts as a use
 	again := !quiet || allStates || read != nil
 	if planted.Is(planted.HastyTally) {
@@ -108,7 +113,7 @@ func tallyQueue(s *session.Session, q *session.FanOut, name []byte, allStates bo
 			}
 		}
 		before := c.moves
-		c, err = countOnce(q, name, allStates)
+		c, err = countSettled()
 		again = !slices.Equal(before, c.moves)
 	}
 	if c.served && !allStates { // the leader has all queued jobs, but followers count some of the others

@@ -109,6 +109,8 @@ func TestReadsCountJobsThatMove(t *testing.T) {
 		require.Len(t, decodeJobs(t, s.c[2].Do("GETJOB", "FROM", queue)), 1)
 		require.EqualValues(t, 39, whole(t, s.c[round%3], "QLEN", queue))
 		require.Len(t, whole(t, s.c[round%3], "QPEEK", queue, "99"), 39)
-		require.Equal(t, "[39 40 1]", valuesOf(whole(t, s.c[0], "QSTAT", queue), "len", "jobs-in", "jobs-out"))
+		for range 50 { // over a new link, a node doubts its handovers and counts those jobs for a moment
+			require.Equal(t, "[39 40 1]", valuesOf(whole(t, s.c[0], "QSTAT", queue), "len", "jobs-in", "jobs-out"))
+		}
 	}
 }
