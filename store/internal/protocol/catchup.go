@@ -35,7 +35,7 @@ type round[Position any] struct {
 
 // begin begins the next round if the present one is over. It reports whether it has receivers.
 func (r *round[Position]) begin() bool {
-	if r.done || r.to.Empty() {
+	if !r.isUnderWay() {
 		*r = round[Position]{to: r.next}
 	}
 	return !r.to.Empty()
