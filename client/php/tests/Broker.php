@@ -37,15 +37,21 @@ final class Broker
     {
         $name = 'php-' . bin2hex(random_bytes(4));
         $nodes = array_map(fn (): self => new self($name), range(1, $size));
+        self::join(...$nodes);
+        return $nodes;
+    }
+
+    /** Forms a cluster, and waits for its links. Until a MEET is over, HELLO lists a temporary ID. */
+    public static function join(self ...$nodes): void
+    {
         foreach (array_slice($nodes, 1) as $node) {
             $nodes[0]->do('CLUSTER', 'MEET', '127.0.0.1', $node->port);
         }
+        $priorities = array_fill(0, count($nodes), '1');
         foreach ($nodes as $node) {
-            Check::until('the nodes know each other', fn (): bool => count($node->do('HELLO')) === 2 + $size);
-            $linked = fn (): bool => !str_contains($node->do('CLUSTER', 'NODES'), 'disconnected');
+            $linked = fn (): bool => array_column(array_slice($node->do('HELLO'), 2), 3) === $priorities;
             Check::until('the nodes are linked', $linked);
         }
-        return $nodes;
     }
 
     public function start(): void

@@ -80,8 +80,7 @@ return [
         [$old, $later] = [new Broker('joins-later'), new Broker('joins-later')];
         $client = new Client([$old->address]);
         $client->add('q', 'a');
-        $old->do('CLUSTER', 'MEET', ...explode(':', $later->address));
-        Check::until('the new node is known', fn (): bool => count($old->do('HELLO')) === 4);
+        Broker::join($old, $later);
         (fn () => $this->nodes->usable()[0]->listAt -= 10)->call($client); // ten seconds pass
         $client->add('q', 'b', replicate: 1);
         $old->kill();

@@ -117,3 +117,13 @@ class Broker:
             self._process.kill()
             self._process.wait(30)
             self._process = None
+
+
+def join(*nodes: Broker) -> None:
+    """Form a cluster, and wait for its links. Until a MEET is over, HELLO lists a temporary ID."""
+    def linked(node: Broker) -> bool:
+        return [priority for *_, priority in node.run("HELLO")[2:]] == [b"1"] * len(nodes)
+
+    for node in nodes[1:]:
+        nodes[0].run("CLUSTER", "MEET", "127.0.0.1", node.port)
+    until(lambda: all(map(linked, nodes)), "the nodes are linked")

@@ -6,7 +6,7 @@ from typing import Iterator, List
 
 import pytest
 
-from broker import Broker, until
+from broker import Broker, join
 
 
 @pytest.fixture
@@ -25,12 +25,7 @@ def cluster(tmp_path: Path) -> Iterator[List[Broker]]:
     name = uuid.uuid4().hex
     nodes = [Broker(tmp_path / str(i), name) for i in range(3)]
     try:
-        for n in nodes:
-            n.start()
-        for n in nodes[1:]:
-            nodes[0].run("CLUSTER", "MEET", "127.0.0.1", n.port)
-        until(lambda: all(len(n.run("HELLO")) == 5 for n in nodes), "the nodes know each other")
-        until(lambda: all("disconnected" not in str(n.run("CLUSTER", "NODES")) for n in nodes), "the nodes are linked")
+        join(*(n.start() for n in nodes))
         yield nodes
     finally:
         for n in nodes:

@@ -10,7 +10,7 @@ from pathlib import Path
 from typing import Any, Callable, Iterator, List
 
 import pytest
-from broker import Broker, free_port, until, with_short_lease
+from broker import Broker, free_port, join, until, with_short_lease
 
 import disqo
 
@@ -145,8 +145,7 @@ def test_node_joins_later(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> No
     try:
         with disqo.Client(old.start().address) as client:
             client.add("q", "a")
-            old.run("CLUSTER", "MEET", "127.0.0.1", later.start().port)
-            until(lambda: len(old.run("HELLO")) == 4, "the new node is known")
+            join(old, later.start())
             client.add("q", "b", replicate=1)
             old.kill()
             assert later.show(client.add("q", "c", repeat=True, replicate=1))
@@ -160,8 +159,7 @@ def test_node_is_forgotten(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> N
     monkeypatch.setattr("disqo.nodes._LIST_AGAIN", 0.0)
     first, forgotten, given = (Broker(tmp_path / name, "forgotten") for name in "abc")
     try:
-        first.start().run("CLUSTER", "MEET", "127.0.0.1", forgotten.start().port)
-        until(lambda: len(first.run("HELLO")) == 4, "the node is known")
+        join(first.start(), forgotten.start())
         with disqo.Client(first.address, given.start().address) as client:
             client.add("q", "a", replicate=1)
             first.run("CLUSTER", "FORGET", forgotten.run("HELLO")[1])

@@ -53,8 +53,7 @@ class ClientTest < DisqoTest
     old, later = Array.new(2) { broker("joins-later") }
     c = client(old.url)
     c.add("q", "a")
-    old.call("CLUSTER", "MEET", "127.0.0.1", later.port.to_s)
-    wait("the new node is known") { old.call("HELLO").size == 4 }
+    join(old, later)
     Disqo::Timing.stub(:now, Disqo::Timing.now + 10) { c.add("q", "b", replicate: 1) }
     old.stop("KILL")
     assert later.show(c.add("q", "c", replicate: 1, repeat: true))
@@ -63,8 +62,7 @@ class ClientTest < DisqoTest
   # A node that the user gave stays in the list, although HELLO does not name it.
   def test_a_forgotten_node_is_not_used
     first, forgotten, given = Array.new(3) { broker("forgotten") }
-    first.call("CLUSTER", "MEET", "127.0.0.1", forgotten.port.to_s)
-    wait("the node is known") { first.call("HELLO").size == 4 }
+    join(first, forgotten)
     c = client("#{first.url},#{given.url}")
     c.add("q", "a", replicate: 1)
     first.call("CLUSTER", "FORGET", forgotten.call("HELLO")[1])

@@ -25,11 +25,14 @@ class DisqoTest < Minitest::Test
   # Three nodes that know each other.
   def cluster
     name = "ruby-#{Process.pid}-#{rand(1 << 32)}"
-    nodes = Array.new(3) { broker(name) }
+    Array.new(3) { broker(name) }.tap { |nodes| join(*nodes) }
+  end
+
+  # Forms a cluster, and waits for its links. Until a MEET is over, HELLO lists a temporary ID.
+  def join(*nodes)
     nodes.drop(1).each { |node| nodes[0].call("CLUSTER", "MEET", "127.0.0.1", node.port.to_s) }
-    wait("the nodes know each other") { nodes.all? { |node| node.call("HELLO").size == 5 } }
-    wait("the nodes are linked") { nodes.none? { |node| node.call("CLUSTER", "NODES").include?("disconnected") } }
-    nodes
+    priorities = ["1"] * nodes.size
+    wait("the nodes are linked") { nodes.all? { |node| node.call("HELLO").drop(2).map(&:last) == priorities } }
   end
 
   def client(url)
