@@ -3,9 +3,11 @@ package connection
 import (
 	"bytes"
 	"cmp"
+	"slices"
 	"strconv"
 	"time"
 
+	"github.com/disqo/disqo/cluster"
 	"github.com/disqo/disqo/server/acl"
 	"github.com/disqo/disqo/server/broker"
 	"github.com/disqo/disqo/server/internal/arg"
@@ -166,10 +168,20 @@ const (
 	priorityLeaving  = "100" // also for failed nodes
 )
 
+// withoutRepeatedMeets leaves out the handshakes with the address of a member. A client could store such a temporary ID for the
+// address, and would then refuse the node that answers there.
+func withoutRepeatedMeets(members []cluster.Member) []cluster.Member {
+	return slices.DeleteFunc(slices.Clone(members), func(h cluster.Member) bool {
+		return h.Handshake && slices.ContainsFunc(members, func(m cluster.Member) bool {
+			return !m.Handshake && m.Host == h.Host && m.Port == h.Port
+		})
+	})
+}
+
 // helloDisque lists the nodes. For this node, it shows the address that the client has connected to, because the client
 // can certainly reach it.
 func helloDisque(s *session.Session) {
-	r, members := &s.Reply, s.Cluster.Members()
+	r, members := &s.Reply, withoutRepeatedMeets(s.Cluster.Members())
 	r.Array(2 + len(members))
 	r.Int(1)
 	r.BulkString(s.Node.Self.ID())

@@ -118,6 +118,28 @@ func TestMeetByName(t *testing.T) {
 	require.Equal(t, "+OK\r\n", a.Do("CLUSTER", "MEET", "no.such.name.invalid", "7711"), "the node tries it later, and logs the failure")
 }
 
+// The other node is stopped, so that the MEETs stay in progress.
+func TestHelloDuringMeet(t *testing.T) {
+	t.Parallel()
+	s := cluster(t, 2)
+	c, member := s.c[0], s.c[1].Self()
+	require.Equal(t, "+OK\r\n", c.Do("CONFIG", "SET", "cluster-node-timeout", "600000"))
+	s.nodes[1].Stop(t)
+	listed := func() (ids []string) {
+		for _, node := range servertest.Decode(t, c.Do("HELLO")).([]any)[2:] {
+			ids = append(ids, node.([]any)[0].(string))
+		}
+		return ids
+	}
+
+	require.Equal(t, "+OK\r\n", c.Do("CLUSTER", "MEET", "127.0.0.1", member.Port, member.Bus))
+	require.Len(t, c.Rows(), 3, "CLUSTER NODES shows the MEET")
+	require.Equal(t, s.ids, listed(), "a member has only its real ID")
+
+	require.Equal(t, "+OK\r\n", c.Do("CLUSTER", "MEET", "127.0.0.1", "1", member.Bus))
+	require.Len(t, listed(), 3, "a new address is listed, as in Disque")
+}
+
 // Nodes behind a port mapping show and save the addresses at which the others reach them.
 func TestPortMapping(t *testing.T) {
 	t.Parallel()
