@@ -224,7 +224,7 @@ func (s *Shard) hasNone(now int64, h uint32, node uint16, tooEarly bool, fx *mod
 	if first := s.firstOf(h, s.Confirmed(h)); first != nodeset.Self { // it makes the new copy, but may not know
 		s.sendDoubt(h, nodeset.Of(first), nodeset.Of(node), fx)
 	} else { // others may have been named as holders for the same reason
-		s.sendCheck(h, s.Others(h).Minus(s.Pending(h)), fx)
+		s.sendCheckAfterAOF(h, s.Others(h).Minus(s.Pending(h)), fx)
 	}
 }
 
@@ -256,6 +256,12 @@ func (s *Shard) sendCheck(h uint32, to nodeset.Set, fx *model.Effects) {
 	s.send(to.And(s.View().Reachable), s.checkOf(h), fx)
 }
 
+// sendCheckAfterAOF is sendCheck for a copy that may be new here. The question also says that this node has the job, so it must not
+// overtake a DROPPED or GOTJOB that waits for the AOF.
+func (s *Shard) sendCheckAfterAOF(h uint32, to nodeset.Set, fx *model.Effects) {
+	s.sendAfterAOF(to.And(s.View().Reachable), s.checkOf(h), fx)
+}
+
 // onCheckCopy is called when a holder asks whether this node has a copy.
 //
 // Invariant: silence means yes. A node without the job always answers.
@@ -282,7 +288,7 @@ func (s *Shard) onDoubtCopies(now int64, from uint16, m *wire.DoubtCopies, fx *m
 		// Pending holders get their copy from this node. Their answer would count as a refusal, and put off all copies for them.
 		s.sendCheck(h, m.Nodes.And(s.Confirmed(h)), fx)
 	default:
-		s.sendCheck(h, m.Nodes.And(s.Holders(h)), fx) // also pending ones, or two slow holders would doubt each other for ever
+		s.sendCheckAfterAOF(h, m.Nodes.And(s.Holders(h)), fx) // also pending ones, or two slow holders would doubt each other for ever
 	}
 }
 

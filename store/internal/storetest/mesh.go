@@ -22,6 +22,7 @@ type Mesh struct {
 	InFlight   []NetworkMessage
 	CutLinks   map[[2]int]bool // links that lose all messages, by sender and receiver
 	ExtraDelay map[[2]int]int64
+	AOFDelay   map[[2]int]int64 // further milliseconds for messages that wait for the AOF; others overtake them
 	Sent       map[wire.Kind]int
 	Bodies     int // messages with the body of a job
 	Rnd        *rand.Rand

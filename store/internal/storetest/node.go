@@ -127,8 +127,11 @@ func (n *Node) ApplyEffects() {
 			if n.hasBody(mail.Kind, data) {
 				n.Mesh.Bodies++
 			}
-			if !n.Mesh.CutLinks[[2]int{n.Num, to}] {
-				l := NetworkMessage{n.Mesh.Now + 1 + n.Mesh.ExtraDelay[[2]int{n.Num, to}], n.Num, to, mail.Kind, data}
+			if link := [2]int{n.Num, to}; !n.Mesh.CutLinks[link] {
+				l := NetworkMessage{n.Mesh.Now + 1 + n.Mesh.ExtraDelay[link], n.Num, to, mail.Kind, data}
+				if mail.Safe {
+					l.at += n.Mesh.AOFDelay[link]
+				}
 				at, _ := slices.BinarySearchFunc(n.Mesh.InFlight, l.at+1, func(l NetworkMessage, at int64) int { return cmp.Compare(l.at, at) })
 				n.Mesh.InFlight = slices.Insert(n.Mesh.InFlight, at, l)
 			}
