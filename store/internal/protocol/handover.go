@@ -188,7 +188,8 @@ func (s *Shard) takeJob(now int64, from uint16, m *wire.YourJob, fx *model.Effec
 		if acked, err := s.ackedBefore(now, from, &m.Copy, fx); acked {
 			return err
 		}
-		if s.refusesAfterAck(&m.ID) {
+		overtaken := !listed && s.takenOver.Has(&m.ID, uint8(m.Number)) // the leader would get the job from the other holder too
+		if overtaken || s.refusesAfterAck(&m.ID) {
 			return errNotNeeded
 		}
 		holders := nodeset.Of(nodeset.Self)

@@ -54,6 +54,9 @@ func (s *Shard) onWillQueue(now int64, from uint16, m *wire.WillQueue, fx *model
 	}
 	h := s.Handle(&m.ID)
 	if h == 0 {
+		if m.Takeover { // silence lets the sender queue the job, so a handover that is still on its way must fail
+			s.takenOver.Add(&m.ID, uint8(m.Number))
+		}
 		if m.AOFComplete && s.View().Complete {
 			s.sendAfterAOF(nodeset.Of(from), &wire.Dropped{ID: m.ID, Asked: true}, fx)
 		}

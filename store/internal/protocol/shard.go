@@ -56,6 +56,7 @@ type Shard struct {
 	leaderRules   map[uint16]uint64 // for each node that has led: the latest Rules.Revision that it knows
 	drainedAt     int64             // when this node has last left a job to others because it was leaving, or 0
 	earlyAcks     table.Deliveries  // the jobs whose SETACK found no copy here; one may have been on its way
+	takenOver     table.Deliveries  // the jobs whose takeover found no copy here, with the number of the doubted location
 	droppedCopies table.Deliveries  // the jobs that it has left to others because their copies were surplus
 	passesOn      bool              // jobs that enter a list go to the leader at once: this node follows, or has made its offer
 	passAt        int64             // the leader has refused a job, and gets none before this time

@@ -2,6 +2,7 @@ package protocol_test
 
 import (
 	"fmt"
+	"slices"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -359,4 +360,25 @@ func TestOutdatedLocationDoesNotEndATakeover(t *testing.T) {
 	m.Nodes[2].Alive = false
 	m.Pass(3000)
 	require.Equal(t, []string{"job"}, n.Fetch("q", 1))
+}
+
+// A holder hears of a handover before its receiver does. The receiver has no copy yet, so the holder takes the job over.
+func TestTakeoverOvertakesHandover(t *testing.T) {
+	t.Parallel()
+	m := storetest.NewMesh(t, 3)
+	id, _ := m.Nodes[0].Add(m.Spec("q", "job", 2, 2, 300))
+	m.Pass(10)
+	taker := slices.Index(m.States(id), "")
+	holder := m.Nodes[3-taker]
+	m.ExtraDelay = map[[2]int]int64{{0, taker}: 2000}
+	m.MoveJob("q", 0, taker)
+	moved := &wire.Queued{Location: wire.Location{ID: id, Node: holder.NumberOf(taker), Number: m.CopiesAt(id, 0).Number(), Left: 300_000}}
+	holder.Apply(func(s *protocol.Shard) {
+		require.NoError(t, s.Receive(m.Now, holder.NumberOf(0), wire.Wrap(moved), &holder.Fx))
+	})
+	m.Pass(1900)
+	require.Empty(t, m.Nodes[taker].Fetch("q", 1))
+	require.Equal(t, []string{"job"}, holder.Fetch("q", 1))
+	m.Pass(110)
+	require.Zero(t, m.CountInState(id, "queued"))
 }
