@@ -281,6 +281,10 @@ func (s *Shard) endCopies(h uint32, c *table.Copies, fx *model.Effects) {
 		s.repair.repaired++
 		s.repair.tooFew = max(0, s.repair.tooFew-1)
 	}
+	// A holder that has returned during the repair would stay pending for good. If it has a copy, it now asks about this one, which says so.
+	if repairing {
+		s.sendDoubt(h, s.answeringOf(s.Pending(h).Minus(s.Sent(h))), nodeset.Of(nodeset.Self), fx)
+	}
 	s.Reschedule(h, func() {
 		c.EndSpreading()
 	})

@@ -3,6 +3,7 @@ package protocol_test
 import (
 	"math/rand/v2"
 	"strings"
+	"slices"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -428,4 +429,23 @@ func TestLossDuringACheck(t *testing.T) {
 	n.Apply(func(s *protocol.Shard) { s.Repair(m.Now, 10, 1<<20, &n.Fx) })
 	m.Run(30_000)
 	m.RequireCopies(ids, 2)
+}
+
+// A holder that was taken for missing has its copy after all, and the repair ends before that holder is offered another one.
+func TestHolderThatARepairPassesOverCounts(t *testing.T) {
+	t.Parallel()
+	m := storetest.NewMesh(t, 3)
+	n := m.Nodes[0]
+	id, _ := n.Add(m.Spec("q", "b", 2, 2, 300))
+	m.Pass(10)
+	m.MoveJob("q", 0, slices.Index(m.States(id), "")) // so there is a third copy
+	m.Pass(1000)
+	h := n.S.Handle(&id)
+	n.Apply(func(s *protocol.Shard) {
+		s.SetPending(h, s.Others(h))
+		s.Reschedule(h, func() { s.Copies(h).StartRepair(m.Now) })
+		protocol.OnGotJob(s, m.Now, n.NumberOf(1), &wire.GotJob{ID: id}, &n.Fx)
+	})
+	m.Pass(1000)
+	require.Equal(t, 3, n.S.Confirmed(h).Len())
 }
