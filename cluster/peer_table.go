@@ -47,7 +47,8 @@ type peer struct {
 	binding     bool  // that alone removes this node
 
 	joinedAt      time.Time // when gossip first reported it; zero if it was known before
-	moved         bool      // it has had another address
+	moved         bool      // it has had another address, since it joined or was replaced
+	returnedAt    time.Time // when it last came back after it was replaced; zero if it never did
 	replacedAt    int64     // Unix milliseconds; 0 = never
 	replacedEpoch int64     // the epoch that was replaced
 	dialledAt     time.Time // when its address last accepted a link
@@ -165,6 +166,9 @@ func (t peerTable) setAlive(id string, m meta, now time.Time) {
 		if !wasMember {
 			p.linkVersion = linkUnanswered // it may have been upgraded, and only members are dialled
 		}
+	}
+	if p.replaced() && m.epoch > p.replacedEpoch {
+		p.returnedAt = now
 	}
 	old, oldBus := p.ip(), p.bus()
 	p.meta, p.knownIP = m, netip.Addr{}

@@ -8,10 +8,10 @@ import (
 
 // A member is replaced when a new node has joined at its address or under its host name. Nobody waits for it any more. But
 // addresses also get swapped, so it stays in the peer table, and the broker keeps acknowledgements for it. With a later
-// epoch it is a normal member again.
+// epoch it is a normal member again. If it returns to its own place, it replaces the node that stood in for it.
 
 const (
-	newcomerTime = time.Minute // after joining, a node can replace others for so long
+	newcomerTime = time.Minute // after joining or returning, a node can replace others for so long
 
 	// Replaced nodes are forgotten after replacedTime, and the oldest ones also if there are more than replacedMax.
 	replacedTime = 24 * time.Hour
@@ -37,6 +37,19 @@ func (p *peer) places() (list []place) {
 		list = append(list, place{hostname: p.meta.hostname, port: p.meta.bus})
 	}
 	return list
+}
+
+// claimedPlaces returns the places at which the peer replaces other members. A member that has only moved claims none, because the
+// node that had its address may have moved too.
+func (p *peer) claimedPlaces(now time.Time) []place {
+	switch {
+	case !p.living():
+	case now.Sub(p.returnedAt) <= newcomerTime:
+		return slices.DeleteFunc(p.places(), func(at place) bool { return p.moved && at.hostname == "" })
+	case now.Sub(p.joinedAt) <= newcomerTime && !p.moved:
+		return p.places()
+	}
+	return nil
 }
 
 // replaced reports whether a new node has taken the place of a member that has not run since.
@@ -66,18 +79,16 @@ func (t peerTable) setReplaced(e entry, now time.Time) bool {
 		return false
 	}
 	p.replacedAt, p.replacedEpoch = e.at, e.epoch
+	p.moved = false
 	return true
 }
 
-// findReplaced marks the members whose place a new node has taken, and reports whether there were any. It does not wait until
+// findReplaced marks the members whose place another node has taken, and reports whether there were any. It does not wait until
 // gossip has given them up: of two processes with one address, the earlier one is gone.
 func (t peerTable) findReplaced(now time.Time) (found bool) {
 	newcomers := map[place]*peer{}
 	for _, p := range t {
-		if !p.living() || p.moved || now.Sub(p.joinedAt) > newcomerTime {
-			continue
-		}
-		for _, at := range p.places() {
+		for _, at := range p.claimedPlaces(now) {
 			if other := newcomers[at]; other == nil || other.meta.epoch < p.meta.epoch {
 				newcomers[at] = p
 			}
