@@ -3,7 +3,6 @@ package cluster
 import (
 	"errors"
 	"fmt"
-	"slices"
 
 	"github.com/hashicorp/memberlist"
 )
@@ -93,7 +92,7 @@ func (g *gossip) NotifyAlive(n *memberlist.Node) error {
 		}
 	case c.isolated:
 		return errIsolated
-	case slices.Contains(c.formerIDs, n.Name):
+	case c.isFormerSelf(n.Name, m):
 		return errFormer
 	case !c.peers.hasCapacity(n.Name):
 		return errTooMany

@@ -4,7 +4,6 @@ import (
 	"context"
 	"net"
 	"net/netip"
-	"slices"
 	"time"
 )
 
@@ -31,7 +30,7 @@ func (c *Cluster) UpdateAddress(id, host string, port, busPort int) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	p := c.peers[id]
-	if p == nil && err == nil && !c.isolated && ValidID(id) && id != c.id && !slices.Contains(c.formerIDs, id) && c.peers.hasCapacity(id) {
+	if p == nil && err == nil && !c.isolated && ValidID(id) && id != c.id && c.peers.hasCapacity(id) {
 		c.peers.addSaved(Member{ID: id, Host: ip.String(), Port: port, BusPort: busPort}, c.now())
 		c.peers[id].onlyFromLink = true
 		c.wake()

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"net/netip"
+	"slices"
 	"time"
 )
 
@@ -18,6 +19,8 @@ const (
 //
 // hard gives the node a new id, which is saved first. If that fails, Reset returns the error and changes nothing. Any
 // other error means that the reset is done, but nodes.conf or gossip is not up to date.
+//
+// A node that has withdrawn always gets a new id, because the old one belongs to its twin.
 func (c *Cluster) Reset(hard bool) error {
 	c.restartMu.Lock()
 	defer c.restartMu.Unlock()
@@ -25,7 +28,7 @@ func (c *Cluster) Reset(hard bool) error {
 		return ErrClosed
 	}
 	id := c.o.Identity.ID()
-	if hard {
+	if hard || c.bus.withdrawn() {
 		var err error
 		if id, err = c.o.Identity.Renew(); err != nil {
 			return err
@@ -57,6 +60,13 @@ func (c *Cluster) Reset(hard bool) error {
 		gossip = fmt.Errorf("starting gossip: %w", err)
 	}
 	return errors.Join(gossip, c.Save())
+}
+
+// isFormerSelf reports whether gossip describes this node before a hard Reset. At another address, the id is that of the node whose
+// directory this one was copied from. The caller holds c.mu.
+func (c *Cluster) isFormerSelf(id string, m meta) bool {
+	elsewhere := m.ip.IsValid() && c.ip.IsValid() && m.ip != c.ip
+	return slices.Contains(c.formerIDs, id) && !elsewhere && m.bus == c.meta().bus
 }
 
 // announceReset tells all living members that this node forgets all nodes. A member that does not hear it within

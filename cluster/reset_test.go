@@ -1,6 +1,7 @@
 package cluster
 
 import (
+	"os"
 	"testing"
 	"time"
 
@@ -91,4 +92,28 @@ func TestResetThatCannotBeSaved(t *testing.T) {
 	a.stop()
 	require.ErrorIs(t, a.Reset(false), ErrClosed)
 	require.ErrorIs(t, a.Meet("127.0.0.1", 1, 0), ErrClosed)
+}
+
+func TestResetCloneMeetsItsOriginal(t *testing.T) {
+	t.Parallel()
+	for name, test := range map[string]struct{ withdrawn, hard bool }{
+		"hard":                      {withdrawn: true, hard: true},
+		"soft":                      {withdrawn: true},
+		"the copy of a single node": {hard: true},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			original := startNode(t, nil)
+			original.stop()
+			clone := newNode(t, nil)
+			require.NoError(t, os.CopyFS(clone.dir, os.DirFS(original.dir)))
+			require.Equal(t, original.start().id(), clone.start().id())
+			if test.withdrawn {
+				clone.Withdraw(original.Self().bus())
+			}
+			require.NoError(t, clone.Reset(test.hard))
+			require.NotEqual(t, original.id(), clone.id())
+			mesh(t, []*testNode{original, clone})
+		})
+	}
 }

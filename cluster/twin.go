@@ -67,7 +67,7 @@ func (c *Cluster) dialLink(ctx context.Context, to netip.AddrPort) (net.Conn, er
 }
 
 // Withdraw leaves the id to the twin at an address. From now on the bus sends and accepts nothing, and nodes.conf stays
-// as it is. Only a hard Reset undoes this. Withdraw may be called before Start.
+// as it is. Only Reset undoes this. Withdraw may be called before Start.
 func (c *Cluster) Withdraw(twin netip.AddrPort) {
 	c.bus.twin.Store(&twin)
 	c.mu.Lock()

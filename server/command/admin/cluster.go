@@ -140,7 +140,7 @@ func clusterForget(s *session.Session, id string) {
 	}
 }
 
-// clusterReset removes all peers, jobs and queues. With HARD, the node also gets a new ID.
+// clusterReset removes all peers, jobs and queues. With HARD, or if it is a clone, the node also gets a new ID.
 func clusterReset(s *session.Session, rest [][]byte) {
 	hard := len(rest) == 1 && arg.Is(rest[0], "HARD")
 	if len(rest) == 1 && !hard && !arg.Is(rest[0], "SOFT") {
