@@ -34,6 +34,11 @@ func Of(nodes []nodeset.ID) Voters {
 
 func compareIDs(a, b nodeset.ID) int { return bytes.Compare(a[:], b[:]) }
 
+// Has reports whether a node votes, before and after a change that is under way.
+func (v Voters) Has(id nodeset.ID) bool {
+	return slices.Contains(v.Old, id) && slices.Contains(v.New, id)
+}
+
 // IsMajority reports whether some different nodes are a majority.
 func (v Voters) IsMajority(nodes []nodeset.ID) bool {
 	return isMajorityOf(v.Old, nodes) && isMajorityOf(v.New, nodes)

@@ -126,7 +126,7 @@ func unsettledState(s *session.Session, expected string) string {
 		return "has no working link to node " + p.Names(unlinked)[0][:shortID]
 	case v.Role != store.Leader && v.Role != store.Follower, v.Deferred != "":
 		return "is waiting for a leader"
-	case v.ByMajority && p.Voters() != len(members):
+	case v.ByMajority && !p.VotersAre(members):
 		return "is waiting for a change of the voters"
 	case slices.ContainsFunc(members, isNeeded):
 		return "would lose its majority"

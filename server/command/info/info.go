@@ -1,6 +1,7 @@
 package info
 
 import (
+	"cmp"
 	"fmt"
 	"os"
 	"runtime"
@@ -108,7 +109,7 @@ func infoServer(s *session.Session, p func(string, any)) {
 	p("hz", s.Config.Get().HZ)
 	p("executable", executable)
 	p("config_file", s.Config.File())
-	health := "ok"
+	health := cmp.Or(s.Node.Peers.Impairment(), "ok")
 	if sick := s.Sickness(); sick != nil {
 		health = sick.Name
 	}

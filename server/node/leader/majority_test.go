@@ -265,3 +265,37 @@ func TestSearchEndsWhenAllMembersAreForgotten(t *testing.T) {
 	setRoster(n[:1])
 	require.True(t, n[0].Peers.Standalone())
 }
+
+// A dead voter and a living node without a vote must not cancel each other out.
+func TestNodeWithoutAVoteIsNoticed(t *testing.T) {
+	t.Parallel()
+	c, n := votingCluster(t, 3, 1)
+	living := []string{n[0].Self.ID(), n[1].Self.ID(), n[3].Self.ID()}
+	n[2].Stopped = true
+	isolate(n[2])
+	setRoster(n)
+	c.Run(time.Minute)
+	require.Equal(t, len(living), n[0].Peers.Voters())
+	require.False(t, n[0].Peers.VotersAre(living))
+	require.Equal(t, "no-vote", n[3].Peers.Impairment())
+	require.Empty(t, n[0].Peers.Impairment())
+
+	setRoster(n, n[2])
+	c.Run(votersSettle)
+	require.True(t, n[0].Peers.VotersAre(living))
+	require.Empty(t, n[3].Peers.Impairment())
+}
+
+func TestMissingLinkIsNoticed(t *testing.T) {
+	t.Parallel()
+	c, n := votingCluster(t, 3, 0)
+	c.Broken[[2]*nodetest.Node{n[1], n[2]}] = c.Now
+	c.Run(5 * time.Second)
+	require.Empty(t, n[1].Peers.Impairment())
+	c.Run(time.Minute)
+	require.Equal(t, "unlinked", n[1].Peers.Impairment())
+	require.Empty(t, n[0].Peers.Impairment())
+	clear(c.Broken)
+	c.Run(time.Second)
+	require.Empty(t, n[1].Peers.Impairment())
+}

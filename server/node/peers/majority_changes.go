@@ -22,6 +22,15 @@ func (p *Peers) KeepsMajorityWithout(id nodeset.ID) bool {
 	return !p.majority.required || p.majority.voters.IsMajority(without(p.livingNodes(), id))
 }
 
+// VotersAre reports whether exactly these nodes vote, and no change is under way.
+func (p *Peers) VotersAre(ids []string) bool {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	voters := p.majority.voters
+	lacksVote := func(id string) bool { return !voters.Has(ParseID(id)) }
+	return len(voters.Old) == len(ids) && len(voters.New) == len(ids) && !slices.ContainsFunc(ids, lacksVote)
+}
+
 // CheckRemoval returns an error if the removal of this node or a peer would cost the other living nodes their majority. A removed node
 // stops voting at once, so they could not even agree on fewer voters.
 func (p *Peers) CheckRemoval(id string) error {

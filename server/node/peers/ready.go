@@ -10,17 +10,19 @@ import (
 
 // Times in milliseconds.
 const (
-	aloneWait  = 15_000 // after its start, a node that reaches none of its peers is unready for this time
-	cutOffWait = 2000   // a node is unready if it has not reached a living leader for this time
-	voteWait   = 15_000 // a new member is unready for at most this time while it has no vote
+	aloneWait    = 15_000 // after its start, a node that reaches none of its peers is unready for this time
+	cutOffWait   = 2000   // a node is unready if it has not reached a living leader for this time
+	voteWait     = 15_000 // a new member is unready for at most this time while it has no vote
+	unlinkedWait = 15_000 // a missing link to a living member shows in the health after this time
 )
 
 // readiness has the reasons for which clients should use other nodes. Times are in milliseconds; 0 means that a reason does not apply.
 type readiness struct {
-	aloneUntil   atomic.Int64
-	cutOffSince  atomic.Int64
-	voteDueBy    atomic.Int64
-	expectsPeers bool // it was started with peers or join, and has reached none; under Peers.mu
+	aloneUntil    atomic.Int64
+	cutOffSince   atomic.Int64
+	voteDueBy     atomic.Int64
+	unlinkedSince atomic.Int64 // only for Impairment
+	expectsPeers  bool         // it was started with peers or join, and has reached none; under Peers.mu
 }
 
 // Unready returns why the node cannot serve clients for lack of other nodes, or "" if it can.
@@ -41,10 +43,23 @@ func (p *Peers) Unready() string {
 // is bounded, because a node may get no vote for as long as a voter is down.
 func (p *Peers) AwaitsVote() bool { return p.clock.Now() < p.readiness.voteDueBy.Load() }
 
+// Impairment returns one word if this node has not been a full member for some time, or else "". Such a node keeps working, but the
+// cluster may not survive the next failure.
+func (p *Peers) Impairment() string {
+	now := p.clock.Now()
+	if since := p.readiness.unlinkedSince.Load(); since != 0 && now-since >= unlinkedWait {
+		return "unlinked"
+	}
+	if due := p.readiness.voteDueBy.Load(); due != 0 && now >= due && !p.Self.Leaving() {
+		return "no-vote"
+	}
+	return ""
+}
+
 // reviewOwnVote is called with each new view, under Peers.mu.
 func (p *Peers) reviewOwnVote(now int64) {
 	voters, self := p.majority.voters, p.Self.NodeID()
-	if voters.Version == 0 || slices.Contains(voters.Old, self) && slices.Contains(voters.New, self) {
+	if voters.Version == 0 || voters.Has(self) {
 		p.readiness.voteDueBy.Store(0)
 	} else {
 		p.readiness.voteDueBy.CompareAndSwap(0, now+voteWait)
@@ -79,6 +94,17 @@ func (r *readiness) review(now int64, members []*member, v *store.View) {
 	} else {
 		r.cutOffSince.Store(0)
 	}
+	if slices.ContainsFunc(members, (*member).lacksLink) {
+		r.unlinkedSince.CompareAndSwap(0, now)
+	} else {
+		r.unlinkedSince.Store(0)
+	}
+}
+
+// lacksLink reports whether a living peer has no working link. A sick peer does not count, because it reports the fault itself.
+func (m *member) lacksLink() bool {
+	sick := m.status != nil && m.status.Fitness == wire.Sick
+	return m.isDistant() && !sick
 }
 
 // AloneUntil returns until when the node is unready if it reaches no peer, in milliseconds; 0 if it has reached one.
