@@ -44,3 +44,8 @@ func (s *Shard) CountMissing(f *Shortfall, pos int64, n int) int64 {
 func (s *Shard) CountMissingResults(f *Shortfall, pos int64, n int) int64 {
 	return s.layers.CountMissingResults(f, pos, n)
 }
+
+// CountMissingKeys counts the kept keys that lack copies. See [protocol.Shard.CountMissingKeys].
+func (s *Shard) CountMissingKeys(f *Shortfall, pos int64, n int) int64 {
+	return s.layers.CountMissingKeys(f, pos, n)
+}

@@ -82,6 +82,7 @@ func (n *Node) receiveMessage(from uint16, e wire.Envelope) {
 	case *wire.Resend:
 		n.Leader.ReceiveResend(from)
 		n.Peers.ReceiveResend(from)
+		n.Recovery.ReceiveResend(from)
 	case *wire.Purge:
 		n.Recovery.ReceivePurge(sh, from, m)
 	case *wire.Moved:
@@ -95,9 +96,9 @@ func (n *Node) receiveMessage(from uint16, e wire.Envelope) {
 	case *wire.Staying:
 		n.Departure.ReceiveStaying(from, m)
 	case *wire.KeptKey:
-		n.Recovery.ReceiveKey(sh, m)
+		n.Recovery.ReceiveKey(sh, from, m)
 	case *wire.Finished:
-		n.intake.ReceiveFinished(sh, m)
+		n.intake.ReceiveFinished(sh, from, m)
 	case *wire.NeedKeys:
 		n.Recovery.ReceiveNeedKeys(from)
 	case *wire.SentKeys:

@@ -33,6 +33,8 @@ type Key struct {
 	// These say where the key is kept after its job.
 	Ended     bool  // the job has ended at all nodes: it was not only given away
 	Copies    uint8 // how many nodes should keep the key then
+	Fixed     bool  // Copies does not grow with the default
+	Held      uint8 // how many nodes are known to have it, up to MaxKeepers; 0 after a restart
 	AtKeepers bool  // it was sent to them
 	Attempt   uint8 // in which this node has last sent it while it stops
 }

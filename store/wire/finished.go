@@ -111,7 +111,11 @@ type Finished struct {
 	Key        string
 	Holders    nodeset.Set // the nodes that should keep it
 	End        End
+	FixedRepl  bool // Job.Repl does not grow with the default. Version 0.5 neither sets nor keeps it
 }
+
+// finishedFixedRepl is a flag besides those of a packet with a job.
+const finishedFixedRepl = 1 << 3
 
 // Added returns when the job was added to its queue, in nanoseconds. That is after Created if it was placed in front of older jobs.
 func (m *Finished) Added() int64 { return m.Job.Created + m.Job.HeadStart }
@@ -119,11 +123,14 @@ func (m *Finished) Added() int64 { return m.Job.Created + m.Job.HeadStart }
 func (m *Finished) pack() packet {
 	return packet{
 		kind: KindFinished, id: m.ID, job: &m.Job, counts: m.Counts, attributes: m.Attributes, name: []byte(m.Key), holders: m.Holders,
-		end: &m.End, text: string(m.Attributes.Group), headStart: m.Job.HeadStart,
+		end: &m.End, text: string(m.Attributes.Group), headStart: m.Job.HeadStart, flags: bit(m.FixedRepl, finishedFixedRepl),
 	}
 }
 
 func (p *packet) finished() *Finished {
 	p.job.HeadStart = p.headStart
-	return &Finished{ID: p.id, Job: *p.job, Counts: p.counts, Attributes: p.attributes, Key: string(p.name), Holders: p.holders, End: *p.end}
+	return &Finished{
+		ID: p.id, Job: *p.job, Counts: p.counts, Attributes: p.attributes, Key: string(p.name), Holders: p.holders, End: *p.end,
+		FixedRepl: p.has(finishedFixedRepl),
+	}
 }

@@ -39,6 +39,7 @@ type KeptKey struct {
 	Added  int64 // when the job was added, in milliseconds since the epoch; 0: not known
 	Left   int64 // milliseconds for which the key stays taken
 	Copies uint8 // how many nodes should keep it
+	Fixed  bool  // Copies does not grow with the default
 }
 
 // NeedKeys says that the sender has started empty. The answer is KeptKey for each key that it should keep, then SentKeys.
@@ -48,12 +49,13 @@ type NeedKeys struct{}
 type SentKeys struct{}
 
 const (
-	keyNeed = 1 << 0
-	keySent = 1 << 1
+	keyNeed  = 1 << 0
+	keySent  = 1 << 1
+	keyFixed = 1 << 2
 )
 
 func (m *KeptKey) pack() packet {
-	return packet{kind: KindKey, id: m.ID, serial: m.Copies, name: m.Queue, text: m.Key, time: m.Added, textLeft: m.Left}
+	return packet{kind: KindKey, id: m.ID, serial: m.Copies, name: m.Queue, text: m.Key, time: m.Added, textLeft: m.Left, flags: bit(m.Fixed, keyFixed)}
 }
 
 func (*NeedKeys) pack() packet { return packet{kind: KindKey, flags: keyNeed} }
@@ -66,7 +68,7 @@ func (p *packet) key() Message {
 	case p.has(keySent):
 		return &SentKeys{}
 	}
-	return &KeptKey{ID: p.id, Queue: p.name, Key: p.text, Added: p.time, Left: p.textLeft, Copies: p.serial}
+	return &KeptKey{ID: p.id, Queue: p.name, Key: p.text, Added: p.time, Left: p.textLeft, Copies: p.serial, Fixed: p.has(keyFixed)}
 }
 
 // needsKey reports whether the packet must have a key, and a job of its queue.

@@ -177,12 +177,15 @@ func reasonSize(a *wire.Attributes) int {
 	return len(a.Reason)
 }
 
-// ReceiveFinished keeps a finished job for a peer. Without space in the AOF it is dropped, as it is without memory.
+// ReceiveFinished keeps a finished job for a peer. Without space in the AOF it is asked for again later.
 //
 // Invariant: it never uses the space that a full AOF keeps for acknowledgements.
-func (in *Intake) ReceiveFinished(sh *shards.Shard, m *wire.Finished) {
+func (in *Intake) ReceiveFinished(sh *shards.Shard, from uint16, m *wire.Finished) {
 	need := shards.Reservation{Bytes: store.FinishedSize(m) + aof.RecordOverhead, Class: aof.Ordinary}
-	_ = in.shards.Apply(sh, need, &shards.AOFPos{}, func(s *store.Shard, now int64, fx *store.Effects) { s.ReceiveFinished(now, m, fx) })
+	err := in.shards.Apply(sh, need, &shards.AOFPos{}, func(s *store.Shard, now int64, fx *store.Effects) { s.ReceiveFinished(now, m, fx) })
+	if err != nil {
+		in.shards.ApplyUnlogged(sh, func(s *store.Shard, _ int64, _ *store.Effects) { s.NoteMissed(from) })
+	}
 }
 
 // takeElement lets a shard receive a copy that the leader needs, however much memory the node uses.

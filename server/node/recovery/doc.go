@@ -7,7 +7,7 @@
 //	repair.go     replace the copies of lost peers
 //	shortfall.go  count what is missing, for INFO and CLUSTER CANSTOP
 //	catchup.go    send the replicated table over a new link
-//	keys.go       send kept keys and finished jobs to nodes that have started empty
+//	keys.go       send kept keys and finished jobs to the nodes that lack them
 //	purges.go     run the purges that peers ask for
 //	loaded.go     warn if those delete jobs that the node has loaded
 //	imports.go    keep and pass on imported keys, finished jobs and modes of lists

@@ -4,14 +4,15 @@ import (
 	"github.com/disqo/disqo/aof"
 	"github.com/disqo/disqo/server/node/shards"
 	"github.com/disqo/disqo/store"
+	"github.com/disqo/disqo/store/nodeset"
 	"github.com/disqo/disqo/store/wire"
 )
 
-// RestoreFinished keeps an imported result, and sends it to as many peers as its job had copies. added is false if this node has
+// RestoreFinished keeps an imported result, and sends it to the peers that should keep it too. added is false if this node has
 // the job.
 func (rc *Recovery) RestoreFinished(m *wire.Finished, logged *shards.AOFPos) (added bool, err error) {
-	peers := rc.KeyKeepers(rc.peers.View().Available())
-	size := store.FinishedSize(m) + wire.HeadStartSize + aof.RecordOverhead
+	peers := rc.importKeepers()
+	size := store.FinishedSize(m) + peers.Len()*len(nodeset.ID{}) + wire.HeadStartSize + aof.RecordOverhead
 	need := shards.Reservation{Bytes: 2*size - len(m.Job.Body), Class: aof.Ordinary} // a second record names the holders
 	err = rc.shards.Apply(rc.shards.ByQueue([]byte(m.Job.Queue)), need, logged,
 		func(s *store.Shard, now int64, fx *store.Effects) { added = s.RestoreFinished(now, m, peers, fx) })
@@ -20,7 +21,7 @@ func (rc *Recovery) RestoreFinished(m *wire.Finished, logged *shards.AOFPos) (ad
 
 // RestoreKey keeps an imported key, and sends it to its keepers. added is false if this node has the key.
 func (rc *Recovery) RestoreKey(m *wire.KeptKey, logged *shards.AOFPos) (added bool, err error) {
-	peers := rc.KeyKeepers(rc.peers.View().Available())
+	peers := rc.importKeepers()
 	need := shards.Reservation{Bytes: store.KeptKeySize(m) + aof.RecordOverhead, Class: aof.Ordinary}
 	err = rc.shards.Apply(rc.shards.ByQueue(m.Queue), need, logged,
 		func(s *store.Shard, now int64, fx *store.Effects) { added = s.RestoreKey(now, m, peers, fx) })

@@ -18,9 +18,10 @@ import (
 // file says when they are sent, and how fast.
 
 const (
-	keyBatch      = 256 // keys that are visited before the shard's lock is released for a moment
-	keysPerUpkeep = 64  // batches
-	keysAskAgain  = 500 // milliseconds until a node that has started empty asks a peer again
+	keyBatch      = 256       // keys that are visited before the shard's lock is released for a moment
+	keysPerUpkeep = 64        // batches
+	keysAskAgain  = 500       // milliseconds until a node that has started empty asks a peer again
+	holderRecords = 128 << 10 // about the bytes that a batch of finished jobs writes to the AOF
 
 	// keysInDoubt is how long after a round its messages may turn out to be lost, in milliseconds. They have no receipts, but a link
 	// that is dead does not stay open for so long.
@@ -32,9 +33,11 @@ type keyRefill struct {
 	mu       sync.Mutex
 	wanted   nodeset.Set // peers that have asked this node for keys
 	received nodeset.Set // peers that have sent all their keys to this node
+	refused  nodeset.Set // peers that had no space for some message; they get all keys when they have memory again
+	imported nodeset.Set // peers to which an import may have sent keys since the last upkeep
 
-	busy      atomic.Bool // at the last upkeep, this node had keys to send or to receive
-	requested atomic.Bool // a finished job has too few holders, so a round is needed
+	busy  atomic.Bool // at the last upkeep, this node had keys to send or to receive
+	topUp atomic.Bool // keys or finished jobs may have too few copies, so a round is needed
 
 	// The upkeep owns the rest.
 	askedAt int64
@@ -67,6 +70,41 @@ func (r *keyRefill) noteLinked(now int64, peers nodeset.Set) {
 	}
 }
 
+// isBusy reports whether this node has keys to send or to receive.
+func (r *keyRefill) isBusy() bool {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return r.busy.Load() || !r.refused.Empty()
+}
+
+// takeDoubts finds out which peers may lack what an import or a round has sent them.
+func (r *keyRefill) takeDoubts(now int64, v *store.View) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if !r.imported.Empty() {
+		r.inDoubt = r.inDoubt.Or(r.imported)
+		r.endedAt = now
+		r.imported = nodeset.Set{}
+	}
+	r.refused = r.refused.And(r.round.Nodes.Or(r.inDoubt))
+	if roomy := r.refused.Minus(v.Full); !roomy.Empty() {
+		r.busy.Store(true)
+		r.noteNewLinks(roomy)
+		r.refused = r.refused.Minus(roomy)
+	}
+	r.noteLinked(now, v.Available().Minus(r.refused))
+}
+
+// ReceiveResend handles RESEND, by which a peer says that it had no space for a message.
+//
+// Invariant: if that may have been a key or a finished job, the peer gets all of them again.
+func (rc *Recovery) ReceiveResend(from uint16) {
+	r := &rc.catchUp.keys
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.refused = r.refused.With(from)
+}
+
 // ReceiveNeedKeys handles the request of a peer that has started empty.
 //
 // Invariant: the peer gets all keys once over a link, however often it asks.
@@ -88,13 +126,13 @@ func (rc *Recovery) ReceiveSentKeys(from uint16) {
 }
 
 // refillKeys asks the peers for keys if this node has started empty, and sends keys to peers that have, or when a peer
-// is lost.
+// is lost. Each round also makes the copies that are missing.
 func (rc *Recovery) refillKeys() {
 	r, v, now := &rc.catchUp.keys, rc.peers.View(), rc.clock.Now()
 	if v.Ending {
 		return
 	}
-	r.noteLinked(now, v.Available())
+	r.takeDoubts(now, v)
 	r.mu.Lock()
 	wanted, missing := r.wanted.Minus(r.served).Or(r.owed).And(v.Available()), v.Available().Minus(r.received)
 	r.wanted = nodeset.Set{} // a peer asks until it has all
@@ -107,12 +145,17 @@ func (rc *Recovery) refillKeys() {
 	members := v.Known.Minus(v.Lost)
 	r.members = r.members.Or(members)
 	someLost := !r.members.In(members)
-	needed := someLost || !wanted.Empty() || r.requested.Load()
-	r.busy.Store(receiving || needed || !r.round.Nodes.Empty())
-	if needed && r.round.Nodes.Empty() {
+	needed := someLost || !wanted.Empty()
+	r.busy.Store(receiving || needed || !r.round.OnlyTopsUp() || r.round.Sent > 0)
+	// While links are still coming up, the copies would go to the wrong nodes.
+	topsUp := r.topUp.Load() && !v.Reachable.Empty() && v.Reachable.In(v.Available())
+	begins := needed || topsUp
+	if begins && r.round.Nodes.Empty() {
 		r.members, r.served = members, r.served.Or(wanted)
 		r.round = store.KeyRound{Nodes: rc.KeyKeepers(v.Available()).With(nodeset.Self), Empty: wanted, AfterLoss: someLost}
-		r.requested.Store(false)
+		if topsUp {
+			r.topUp.Store(false)
+		}
 		r.owed = r.owed.And(members).Minus(wanted)
 		if someLost {
 			r.owed = r.owed.Or(members.Minus(v.Available()))
@@ -124,19 +167,14 @@ func (rc *Recovery) refillKeys() {
 	}
 }
 
-// sendRefill goes on with sending keys to peers that have started empty, at the pace of CatchUp. It reports whether
-// all are sent.
+// sendRefill goes on with a round, at the pace of CatchUp. It reports whether all keys are sent.
 func (rc *Recovery) sendRefill() bool {
 	r := &rc.catchUp.keys
-	receivers := r.round.Empty
-	if r.round.AfterLoss {
-		receivers = r.round.Nodes
-	}
 	for batches := 0; r.shard < len(rc.shards.All()); {
 		if rc.mustPause(batches) || batches == keysPerUpkeep {
 			return false
 		}
-		if !rc.peers.HaveRoom(receivers) {
+		if !rc.peers.HaveRoom(r.round.Nodes) {
 			return false
 		}
 		if rc.SendKeys(r.shard, &r.round) {
@@ -144,13 +182,25 @@ func (rc *Recovery) sendRefill() bool {
 		} else {
 			batches++
 		}
+		if r.round.Sent > 0 {
+			r.busy.Store(true)
+		}
 	}
 	return true
 }
 
 // SendKeys sends a batch of keys, and reports whether the shard has no more.
 func (rc *Recovery) SendKeys(shard int, round *store.KeyRound) (done bool) {
-	rc.shards.ApplyUnlogged(rc.shards.All()[shard], func(s *store.Shard, now int64, fx *store.Effects) { done = s.SendKeys(now, round, keyBatch, fx) })
+	sh := rc.shards.All()[shard]
+	need := shards.Reservation{Class: aof.Ordinary}
+	if round.Attempt == 0 { // a node that stops records no holders
+		sh.Read(func(s *store.Shard) { need.Bytes = int(min(s.FinishedBytes(), holderRecords)) })
+	}
+	send := func(s *store.Shard, now int64, fx *store.Effects) { done = s.SendKeys(now, round, keyBatch, fx) }
+	if round.Unlogged || rc.shards.Apply(sh, need, &shards.AOFPos{}, send) != nil {
+		round.Unlogged = true
+		rc.shards.ApplyUnlogged(sh, send)
+	}
 	return done
 }
 
@@ -162,16 +212,27 @@ func (rc *Recovery) KeyKeepers(peers nodeset.Set) nodeset.Set {
 	return peers
 }
 
+// importKeepers returns the peers that can keep an imported key or result. As after a round, they get it again if their link breaks.
+func (rc *Recovery) importKeepers() nodeset.Set {
+	peers := rc.KeyKeepers(rc.peers.View().Available())
+	r := &rc.catchUp.keys
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.imported = r.imported.Or(peers)
+	return peers
+}
+
 // ReceiveKey keeps a key for a peer, if there is space for it.
 //
-// Invariant: a key that is dropped for lack of space causes a warning, because the peer gets no receipt.
-func (rc *Recovery) ReceiveKey(sh *shards.Shard, m *wire.KeptKey) {
+// Invariant: a key that is dropped for lack of space is asked for again. It also causes a warning, because the peer may be stopping.
+func (rc *Recovery) ReceiveKey(sh *shards.Shard, from uint16, m *wire.KeptKey) {
 	err := store.ErrNoMemory
 	if rc.shards.MemoryLevel() < 2 {
 		need := shards.Reservation{Bytes: store.KeptKeySize(m) + aof.RecordOverhead, Class: aof.Ordinary}
 		err = rc.shards.Apply(sh, need, &shards.AOFPos{}, func(s *store.Shard, now int64, fx *store.Effects) { s.ReceiveKey(now, m, fx) })
 	}
 	if err != nil {
+		rc.shards.ApplyUnlogged(sh, func(s *store.Shard, _ int64, _ *store.Effects) { s.NoteMissed(from) })
 		rc.peers.Warnings.Say(slog.LevelWarn, admission.Known(rc.peers.Self.ID()),
 			"no space for the keys of UNIQUE ... FOR that a peer passes on, so a repeated ADDJOB may add a second job; "+
 				"free memory and disk before you restart more nodes", "error", err)

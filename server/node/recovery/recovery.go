@@ -51,6 +51,7 @@ func (rc *Recovery) Upkeep() {
 		rc.Relink()
 		rc.resendCopies()
 		rc.resumeCopies()
+		rc.catchUp.keys.topUp.Store(true)
 	}
 	rc.CatchUp()
 	rc.askAgain()

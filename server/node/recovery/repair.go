@@ -56,6 +56,9 @@ func (rc *Recovery) repairCopies() {
 		}
 		err := rc.shards.Apply(rc.shards.All()[at], shards.ForJobs(repairBatch), &shards.AOFPos{}, func(s *store.Shard, now int64, fx *store.Effects) {
 			left -= s.Repair(now, repairBatch, left, fx)
+			if _, goesOn := s.RepairLevel(now); !goesOn { // only now, because jobs may have ended before they got their copies
+				rc.catchUp.keys.topUp.Store(true)
+			}
 		})
 		if err != nil {
 			return // the AOF has no space: try again at the next upkeep

@@ -86,10 +86,11 @@ func (rc *Recovery) Unfinished() (reasons []string) {
 		})
 	}
 	keys := &rc.catchUp.keys
-	sendsKeys, allAlive := keys.busy.Load(), h.Members.In(h.Alive)
+	allAlive := h.Members.In(h.Alive)
 	f := store.Shortfall{Alive: h.Alive, MaxCopies: 1 + h.Members.Len()}
 	rc.count(&f, (*store.Shard).CountMissing)
 	rc.count(&f, (*store.Shard).CountMissingResults)
+	rc.count(&f, (*store.Shard).CountMissingKeys)
 	if f.Jobs > 0 {
 		reasons = append(reasons, fmt.Sprintf("has %d jobs with too few copies", f.Jobs))
 		if allAlive && !repairing {
@@ -98,14 +99,17 @@ func (rc *Recovery) Unfinished() (reasons []string) {
 	}
 	if f.Results > 0 {
 		reasons = append(reasons, fmt.Sprintf("has %d kept results with too few copies", f.Results))
-		if allAlive && !sendsKeys {
-			keys.requested.Store(true)
-		}
+	}
+	if f.Keys > 0 {
+		reasons = append(reasons, fmt.Sprintf("has %d unique keys with too few copies", f.Keys))
+	}
+	if f.Results+f.Keys > 0 && allAlive {
+		keys.topUp.Store(true)
 	}
 	if verifying {
 		reasons = append(reasons, "is checking which copies the others hold")
 	}
-	if sendsKeys {
+	if keys.isBusy() {
 		reasons = append(reasons, "is exchanging unique keys and kept results")
 	}
 	if owesEntries {

@@ -13,7 +13,7 @@ import (
 
 // SETACK and ENDED carry the end of a job, with its result. So each holder has that as surely as the acknowledgement, and
 // the body is not sent again. The holders of a finished job are replaced in the rounds that pass on kept keys (FINISHED):
-// when a node stops without an AOF, has started empty, or is lost.
+// when a node stops without an AOF, has started empty, or is lost. The same rounds add holders when the default grows.
 
 // ending is the end that a command or message brings for its job. It is set only during that change.
 type ending struct {
@@ -107,11 +107,15 @@ func (s *Shard) sendFinished(now int64, r *KeyRound, n int, fx *model.Effects) (
 // spreadFinished replaces the holders of a finished job that are gone for good, and sends it to those that may need it. All
 // holders choose the same nodes.
 func (s *Shard) spreadFinished(now int64, f *finished.Job, r *KeyRound, fx *model.Effects) {
+	s.RaiseResultCopies(f)
+	takers := r.Nodes.Minus(s.View().Full) // a full node would drop the job at once
 	holders := f.Holders.And(s.View().Known.Minus(s.View().Lost).With(nodeset.Self))
 	if r.Attempt > 0 {
-		holders, f.Attempt = f.Holders.And(r.Nodes), r.Attempt
+		takers = r.Nodes
+		holders = f.Holders.And(r.Nodes)
+		f.Attempt = r.Attempt
 	}
-	for spare := r.Nodes.Minus(holders); holders.Len() < int(f.Job.Repl) && !spare.Empty(); {
+	for spare := takers.Minus(holders); holders.Len() < int(f.Job.Repl) && !spare.Empty(); {
 		next := s.chooseByID(&f.ID, spare)
 		holders, spare = holders.With(next), spare.Without(next)
 	}
@@ -122,7 +126,9 @@ func (s *Shard) spreadFinished(now int64, f *finished.Job, r *KeyRound, fx *mode
 		to = to.And(r.Empty)
 	default:
 		f.Holders = holders
-		s.JournalFinished(f, false, fx)
+		if !r.Unlogged {
+			s.JournalFinished(f, false, fx)
+		}
 	}
 	if !to.Without(nodeset.Self).Empty() {
 		m := f.Finished

@@ -13,7 +13,8 @@ import (
 // The key of a live job travels with its copies. When the job has ended, FOR keeps the key at the nodes that held it,
 // and these may restart without an AOF. So such a key has keepers: as many nodes as the job had copies, but at most three.
 // The id of the job chooses them, so restarts do not spread a key to ever more nodes. A node sends its keys to their
-// keepers (KEY) when it stops without an AOF, and when another node has started empty or is lost.
+// keepers (KEY) when it stops without an AOF, and when another node has started empty or is lost. It also sends those
+// that too few nodes are known to have, for example because the cluster has grown.
 //
 // A key is sent only after its job has ended. Before, deleting the job frees the key, and only holders hear of that.
 
@@ -26,10 +27,23 @@ type KeyRound struct {
 	AfterLoss bool
 	// Attempt is above 0 if this node stops. All keepers get each key, once in an attempt.
 	Attempt uint8
-	Sent    int // keys and jobs so far
+	// Unlogged says that the AOF has no space for the new holders of finished jobs. A restart then sends those jobs again.
+	Unlogged bool
+	Sent     int // keys and jobs so far
 
 	after       unique.Key // the last key that was visited
 	finishedPos int        // of the next finished job
+}
+
+// OnlyTopsUp reports whether the round sends only what has too few copies.
+func (r *KeyRound) OnlyTopsUp() bool { return r.Attempt == 0 && !r.AfterLoss && r.Empty.Empty() }
+
+// needsKeepers reports whether a key outlives a job that has ended.
+func needsKeepers(now int64, o *unique.Key) bool { return o.Ended && !o.HandedOver && o.Until > now }
+
+// lacksKeepers reports whether more nodes should have a key, if so many can keep it.
+func (s *Shard) lacksKeepers(o *unique.Key, nodes int) bool {
+	return max(1, int(o.Held)) < min(s.KeyCopies(o), nodes)
 }
 
 // SendKeys goes on with a round for up to n keys and n finished jobs. When it reports that the round is done, r is ready for the next shard.
@@ -41,7 +55,8 @@ func (s *Shard) SendKeys(now int64, r *KeyRound, n int, fx *model.Effects) (done
 			done = false
 			return false
 		}
-		if o.ID != r.after.ID && o.Ended && !o.HandedOver && o.Until > now {
+		due := !r.OnlyTopsUp() || s.lacksKeepers(o, r.Nodes.Len())
+		if due && o.ID != r.after.ID && needsKeepers(now, o) {
 			s.sendKey(now, o, r, fx)
 		}
 		r.after.Queue, r.after.ID = o.Queue, o.ID
@@ -58,14 +73,17 @@ func (s *Shard) sendKey(now int64, o *unique.Key, r *KeyRound, fx *model.Effects
 	if r.Attempt > 0 && o.Attempt == r.Attempt {
 		return
 	}
-	to := s.keepersOf(o, r.Nodes).Without(nodeset.Self)
-	if r.Attempt == 0 && o.AtKeepers && !r.AfterLoss {
+	o.Copies = max(o.Copies, uint8(s.KeyCopies(o)))
+	keepers := s.keepersOf(o, r.Nodes)
+	to := keepers.Without(nodeset.Self)
+	if r.Attempt == 0 && o.AtKeepers && !r.AfterLoss && keepers.Len() <= int(o.Held) {
 		to = to.And(r.Empty)
 	}
+	o.Held = uint8(keepers.Len())
 	o.AtKeepers, o.Attempt = true, max(o.Attempt, r.Attempt)
 	if !to.Empty() && !planted.Is(planted.UnsentKey) {
 		r.Sent++
-		s.send(to, &wire.KeptKey{ID: o.ID, Queue: []byte(o.Queue), Key: o.Text, Added: o.Added, Left: o.Until - now, Copies: o.Copies}, fx)
+		s.send(to, &wire.KeptKey{ID: o.ID, Queue: []byte(o.Queue), Key: o.Text, Added: o.Added, Left: o.Until - now, Copies: o.Copies, Fixed: o.Fixed}, fx)
 	}
 }
 
@@ -109,8 +127,10 @@ func (s *Shard) ReceiveKey(now int64, m *wire.KeptKey, fx *model.Effects) {
 		fallthrough
 	case o == nil:
 		o = s.KeepKey(&m.ID, unique.Name{Queue: string(m.Queue), Text: m.Key}, m.Added, min(now+m.Left, model.MaxTime-1), fx)
+		o.Held = uint8(min(int(m.Copies), 1+s.View().Members().Len(), unique.MaxKeepers)) // if there are fewer, the sender knows
 	}
 	o.MarkEnded(uint16(m.Copies))
+	o.Fixed = m.Fixed
 	o.AtKeepers = true
 }
 

@@ -31,7 +31,7 @@ func (s *Shard) drainJob(now int64, h uint32, fx *model.Effects) {
 	case s.HandedOver(h): // the answer may say that the job is this node's
 		return
 	case j.IsSpent():
-		s.NoteKeyEnded(j)
+		s.NoteKeyEnded(h)
 		s.drop(now, h, fx)
 		return
 	}
@@ -110,7 +110,7 @@ func (s *Shard) completeDrain(now int64, h uint32, to uint16, fx *model.Effects)
 		return
 	case j.IsSpent(): // it was delivered meanwhile
 		s.sendAfterAOF(s.Others(h), &wire.DelJob{ID: *j.ID(), Deleted: true, Cutoff: s.CutoffOf(h)}, fx)
-		s.NoteKeyEnded(j)
+		s.NoteKeyEnded(h)
 		s.drop(now, h, fx)
 		return
 	}

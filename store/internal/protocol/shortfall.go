@@ -6,6 +6,7 @@ import (
 	"github.com/disqo/disqo/store/model"
 	"github.com/disqo/disqo/store/nodeset"
 	"github.com/disqo/disqo/store/planted"
+	"github.com/disqo/disqo/store/unique"
 	"github.com/disqo/disqo/store/wire"
 )
 
@@ -27,6 +28,9 @@ type Shortfall struct {
 
 	Jobs    int // the result of CountMissing
 	Results int // the result of CountMissingResults
+	Keys    int // the result of CountMissingKeys
+
+	nextKey unique.Key // where CountMissingKeys goes on
 }
 
 // CountMissing visits up to n jobs from position pos on (0 at first), and returns the position to continue from, -1 at the end.
@@ -69,7 +73,7 @@ func (s *Shard) CountMissingResults(f *Shortfall, pos int64, n int) int64 {
 			continue
 		}
 		have := job.Holders.And(f.Alive).With(nodeset.Self)
-		if have.Len() < min(int(job.Job.Repl), f.MaxCopies) && s.chooseByID(&job.ID, have) == nodeset.Self {
+		if have.Len() < min(s.ResultCopies(job), f.MaxCopies) && s.chooseByID(&job.ID, have) == nodeset.Self {
 			f.Results++
 		}
 	}
@@ -77,6 +81,27 @@ func (s *Shard) CountMissingResults(f *Shortfall, pos int64, n int) int64 {
 		return -1
 	}
 	return int64(end)
+}
+
+// CountMissingKeys counts the kept keys that lack copies. A key does not name its other keepers, so each of them counts it. It
+// returns the next position, or -1 at the end.
+func (s *Shard) CountMissingKeys(f *Shortfall, pos int64, n int) (next int64) {
+	from := f.nextKey
+	f.nextKey = unique.Key{}
+	next = -1
+	s.Keys().KeptFrom(&from, func(o *unique.Key) bool {
+		if n == 0 {
+			f.nextKey = unique.Key{Name: o.Name, ID: o.ID}
+			next = pos + 1
+			return false
+		}
+		n--
+		if needsKeepers(f.Now, o) && s.lacksKeepers(o, f.MaxCopies) {
+			f.Keys++
+		}
+		return true
+	})
+	return next
 }
 
 // Repairing reports whether a check of the copies is under way or planned, or has not reached all of its goals.

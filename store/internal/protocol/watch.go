@@ -263,7 +263,7 @@ func (s *Shard) onEnded(from uint16, m *wire.Ended, fx *model.Effects) {
 func (s *Shard) end(h uint32, outcome wire.Outcome, here bool, fx *model.Effects) {
 	j := s.Slot(h)
 	if outcome != wire.Died {
-		s.NoteKeyEnded(j)
+		s.NoteKeyEnded(h)
 	}
 	w := s.watches.of(j.ID())
 	if w == nil && !here {

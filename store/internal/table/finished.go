@@ -140,7 +140,7 @@ func (s *Table) Finish(now int64, h uint32, end *wire.End, fx *model.Effects) {
 	j.Attributes.DropTrailer()
 	m := wire.Finished{
 		ID: j.ID, Job: wire.Job{Queue: j.Queue, Body: j.Body, Created: j.Created, Delay: j.Delay, Retry: j.Retry, Repl: j.Repl},
-		Counts: s.Slot(h).Counts(), Attributes: j.Attributes, Holders: j.Holders, End: *end,
+		Counts: s.Slot(h).Counts(), Attributes: j.Attributes, Holders: s.holdersAtEnd(h), End: *end, FixedRepl: s.hasFixedRepl(h),
 	}
 	m.Job.HeadStart = s.Added(h) - j.Created
 	m.Attributes.BackingOff, m.Attributes.WaitsElsewhere, m.Attributes.RestsGroup = false, false, false

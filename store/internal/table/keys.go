@@ -54,12 +54,23 @@ func (s *Table) HandOverKey(now int64, id *jobid.ID) {
 }
 
 // NoteKeyEnded is called when a job will never be delivered again, by any node.
-func (s *Table) NoteKeyEnded(j *Slot) {
-	if s.keys.Len() == 0 {
+func (s *Table) NoteKeyEnded(h uint32) {
+	if s.keys.Len() > 0 {
+		s.markKeyEnded(h)
+	}
+}
+
+func (s *Table) markKeyEnded(h uint32) {
+	j := s.Slot(h)
+	o := s.keys.Of(j.id)
+	if o == nil || o.Ended {
 		return
 	}
-	if o := s.keys.Of(j.id); o != nil {
-		o.MarkEnded(j.repl)
+	o.MarkEnded(j.repl)
+	if o.Until != 0 {
+		living := s.holdersAtEnd(h).And(s.View().Known.Minus(s.View().Lost)).With(nodeset.Self)
+		o.Held = uint8(min(living.Len(), unique.MaxKeepers))
+		o.Fixed = s.hasFixedRepl(h)
 	}
 }
 
