@@ -109,10 +109,11 @@ func TestResetCloneMeetsItsOriginal(t *testing.T) {
 			require.NoError(t, os.CopyFS(clone.dir, os.DirFS(original.dir)))
 			require.Equal(t, original.start().id(), clone.start().id())
 			if test.withdrawn {
-				clone.Withdraw(original.Self().bus())
+				clone.Withdraw(original.id(), original.Self().bus())
 			}
 			require.NoError(t, clone.Reset(test.hard))
 			require.NotEqual(t, original.id(), clone.id())
+			clone.Withdraw(original.id(), original.Self().bus()) // a late answer of the original
 			mesh(t, []*testNode{original, clone})
 		})
 	}

@@ -66,13 +66,16 @@ func (c *Cluster) dialLink(ctx context.Context, to netip.AddrPort) (net.Conn, er
 	return c.encryptDialled(ctx, socket.Wrap(nc))
 }
 
-// Withdraw leaves the id to the twin at an address. From now on the bus sends and accepts nothing, and nodes.conf stays
+// Withdraw leaves an id to the twin at an address. From now on the bus sends and accepts nothing, and nodes.conf stays
 // as it is. Only Reset undoes this. Withdraw may be called before Start.
-func (c *Cluster) Withdraw(twin netip.AddrPort) {
-	c.bus.twin.Store(&twin)
+// It does nothing if a Reset has changed the id since the twin was asked.
+func (c *Cluster) Withdraw(id string, twin netip.AddrPort) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	c.joinStopped = true
+	if id == c.id {
+		c.bus.twin.Store(&twin)
+		c.joinStopped = true
+	}
 }
 
 // Twin returns the address that Withdraw was called with. ok is false if this node has not withdrawn.

@@ -27,6 +27,7 @@ const (
 func (b *Broker) FindTwin(ctx context.Context) {
 	search, cancel := context.WithTimeout(ctx, twinSearchTime)
 	defer cancel()
+	id := b.Node.Self.ID()
 	var wg sync.WaitGroup
 	for _, at := range b.Cluster.TwinSources() {
 		wg.Go(func() {
@@ -37,7 +38,7 @@ func (b *Broker) FindTwin(ctx context.Context) {
 			}
 			switch {
 			case answer.Twin:
-				b.Cluster.Withdraw(at)
+				b.Cluster.Withdraw(id, at)
 				cancel()
 			case answer.Unlinked:
 				time.AfterFunc(twinSearchRest, cancel)
@@ -54,8 +55,9 @@ func (b *Broker) followTwinHints() {
 		case <-b.ending.Done():
 			return
 		case at := <-b.Cluster.TwinHints():
+			id := b.Node.Self.ID()
 			if answer := b.askForTwin(b.ending, at); answer.Twin && answer.Older {
-				b.Cluster.Withdraw(at)
+				b.Cluster.Withdraw(id, at)
 			}
 		}
 		select {
