@@ -11,6 +11,8 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/disqo/disqo/cluster/netnstest"
 )
 
 // The cluster works whatever is sent to its port.
@@ -89,6 +91,9 @@ func TestPendingConnectionsAreBounded(t *testing.T) {
 // The address in a link's hello is used until gossip reports another one.
 func TestHeard(t *testing.T) {
 	t.Parallel()
+	if netnstest.Delegate(t) {
+		return
+	}
 	nodes := startHastyNodes(t, 2)
 	mesh(t, nodes)
 	a, b := nodes[0], nodes[1]
@@ -104,4 +109,21 @@ func TestHeard(t *testing.T) {
 	require.Len(t, a.Members(), 2)
 	require.NoError(t, b.SetLeaving(true))
 	eventually(t, "gossip knows better", func() bool { m, _ := a.find(b.id()); return m.Host == "127.0.0.1" && m.Leaving })
+}
+
+// If it is allowed without a secret, the bus listens on all addresses.
+func TestListenOnAllAddresses(t *testing.T) {
+	t.Parallel()
+	if netnstest.Delegate(t) {
+		return
+	}
+	open := func(o *Options) { o.LoopbackOnly = false }
+	nodes := []*testNode{startNode(t, open), startNode(t, open)}
+	mesh(t, nodes)
+	require.Equal(t, "127.0.0.1", nodes[0].Members()[0].Host)
+	nodes[0].learnOwnAddress(netip.MustParseAddr("192.0.2.7"))
+	eventually(t, "the others learn the better address", func() bool {
+		m, _ := nodes[1].find(nodes[0].id())
+		return m.Host == "192.0.2.7"
+	})
 }

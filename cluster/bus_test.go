@@ -101,17 +101,3 @@ func TestNewRefusesBadOptions(t *testing.T) {
 	c.Close()
 	require.ErrorIs(t, c.Start(), ErrClosed)
 }
-
-// If it is allowed without a secret, the bus listens on all addresses.
-func TestListenOnAllAddresses(t *testing.T) {
-	t.Parallel()
-	open := func(o *Options) { o.LoopbackOnly = false }
-	nodes := []*testNode{startNode(t, open), startNode(t, open)}
-	mesh(t, nodes)
-	require.Equal(t, "127.0.0.1", nodes[0].Members()[0].Host)
-	nodes[0].learnOwnAddress(netip.MustParseAddr("192.0.2.7"))
-	eventually(t, "the others learn the better address", func() bool {
-		m, _ := nodes[1].find(nodes[0].id())
-		return m.Host == "192.0.2.7"
-	})
-}

@@ -11,20 +11,17 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/disqo/disqo/cluster/netnstest"
 )
 
 // If the node's address has disappeared from the interfaces, the one that leads to the other nodes replaces it.
 func TestAddressLeavesTheInterfaces(t *testing.T) {
 	t.Parallel()
-	var outside netip.Addr
-	for _, ip := range interfaces() {
-		if ip.Is4() && !ip.IsLoopback() {
-			outside = ip
-		}
+	if netnstest.Delegate(t) {
+		return
 	}
-	if !outside.IsValid() {
-		t.Skip("this host has loopback addresses only")
-	}
+	outside := netip.MustParseAddr(netnstest.Address)
 	a := startHastyNode(t, func(o *Options) { o.LoopbackOnly = false })
 	a.mu.Lock()
 	a.ip = netip.MustParseAddr("192.0.2.9")
@@ -76,4 +73,14 @@ func TestJoinByName(t *testing.T) {
 	require.NoError(t, nodes[3].Reset(true))
 	eventually(t, "gone", func() bool { _, ok := nodes[0].find(id); return !ok })
 	eventually(t, "the others look up the name and meet it again", func() bool { return meshed(nodes) })
+}
+
+func TestJoinIsRefusedFarAway(t *testing.T) {
+	t.Parallel()
+	if netnstest.Delegate(t) {
+		return
+	}
+	a := startNode(t, func(o *Options) { o.Join = []string{"192.0.2.1"} })
+	eventually(t, "refused", func() bool { return a.log.count("set cluster-secret, or cluster-protected-mode no, to talk") == 1 })
+	require.Len(t, a.Members(), 1)
 }

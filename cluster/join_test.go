@@ -10,13 +10,6 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-func TestJoinIsRefusedFarAway(t *testing.T) {
-	t.Parallel()
-	a := startNode(t, func(o *Options) { o.Join = []string{"192.0.2.1"} })
-	eventually(t, "refused", func() bool { return a.log.count("set cluster-secret, or cluster-protected-mode no, to talk") == 1 })
-	require.Len(t, a.Members(), 1)
-}
-
 func TestAdvertise(t *testing.T) {
 	t.Parallel()
 	var ip atomic.Value

@@ -10,6 +10,8 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/disqo/disqo/cluster/netnstest"
 )
 
 func TestMeetNobody(t *testing.T) {
@@ -39,6 +41,9 @@ func TestMeetNobody(t *testing.T) {
 // A host name stands for all its addresses.
 func TestMeetByName(t *testing.T) {
 	t.Parallel()
+	if netnstest.Delegate(t) {
+		return
+	}
 	b := startHastyNode(t, nil)
 	a := startHastyNode(t, func(o *Options) {
 		o.Resolve = func(_ context.Context, host string) ([]netip.Addr, error) {

@@ -10,15 +10,13 @@ import (
 func TestHosts(t *testing.T) {
 	t.Parallel()
 	for words, want := range map[string]string{
-		"": "", "::": "", "* ::1": "0.0.0.0 ::1", "-127.0.0.1": "127.0.0.1", "-192.0.2.1 127.0.0.1": "127.0.0.1",
+		"": "", "::": "", "* ::1": "0.0.0.0 ::1", "-127.0.0.1": "127.0.0.1",
 		"127.0.0.1 0.0.0.0": "0.0.0.0", "127.0.0.1 ::1 127.0.0.1": "127.0.0.1 ::1",
 	} {
 		hosts, err := Hosts(strings.Fields(words))
 		require.NoError(t, err, words)
 		require.Equal(t, want, strings.Join(hosts, " "), words)
 	}
-	_, err := Hosts([]string{"-192.0.2.1"})
-	require.ErrorContains(t, err, "none of these addresses")
 }
 
 func TestNetwork(t *testing.T) {

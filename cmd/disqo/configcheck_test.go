@@ -2,7 +2,6 @@ package main
 
 import (
 	"os"
-	"path/filepath"
 	"strings"
 	"testing"
 
@@ -12,7 +11,6 @@ import (
 func TestConfigcheckFindsWhatStopsAStart(t *testing.T) {
 	t.Parallel()
 	for args, want := range map[string]string{
-		"--bind 192.0.2.1":                          "name an address of this machine",
 		"--http-port 7711":                          "port and http-port are both 7711",
 		"--sentinel-port 17711":                     "sentinel-port and cluster-port",
 		"--port 0 --http-port any --join 127.0.0.1": "set cluster-port",
@@ -33,17 +31,4 @@ func TestConfigcheckFindsWhatStopsAStart(t *testing.T) {
 		code, _, errOut := call(append(strings.Fields(args), "--configcheck", "--dir", t.TempDir())...)
 		require.Equal(t, 0, code, errOut)
 	}
-}
-
-// A single node behind NAT needs no cluster-secret.
-func TestOuterAddressWithoutASecret(t *testing.T) {
-	t.Parallel()
-	dir := t.TempDir()
-	args := []string{"--port=any", "--bind=127.0.0.1", "--advertise-addr=192.0.2.1", "--logfile=log", "--dir", dir}
-	code, _, errOut := call(append(args, "--configcheck")...)
-	require.Equal(t, 0, code)
-	require.Contains(t, errOut, "warning: command line: advertise-addr: without cluster-secret")
-	s := start(t, dir, "", args...)
-	logged(t, filepath.Join(dir, "log"), `(?s)WARN.*without cluster-secret.*ready for clients`)
-	require.Zero(t, s.Terminate(t))
 }

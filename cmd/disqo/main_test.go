@@ -166,7 +166,7 @@ func TestConfigFileOfDisque(t *testing.T) {
 	dir := filepath.Join(cwd, "disque_3")
 	require.NoError(t, os.Mkdir(dir, 0o700))
 	conf := filepath.Join(dir, "disque.conf")
-	require.NoError(t, os.WriteFile(conf, []byte("port any\ndir ./disque_3\nlogfile log.txt\nloglevel notice\npidfile disqo.pid\n"), 0o600))
+	require.NoError(t, os.WriteFile(conf, []byte("bind 127.0.0.1\nport any\ndir ./disque_3\nlogfile log.txt\nloglevel notice\npidfile disqo.pid\n"), 0o600))
 	log, pid := filepath.Join(dir, "log.txt"), filepath.Join(dir, "disqo.pid")
 
 	for range 2 { // the second start reads the file that CONFIG REWRITE wrote

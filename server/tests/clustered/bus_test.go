@@ -13,6 +13,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/disqo/disqo/cluster/netnstest"
 	"github.com/disqo/disqo/server"
 	"github.com/disqo/disqo/server/tests/servertest"
 )
@@ -26,6 +27,9 @@ func startLogging(t *testing.T, l *servertest.Log, directives ...string) *server
 // Without cluster-secret, a node listens for other nodes on loopback only, and logs that.
 func TestNoSecretNoStrangers(t *testing.T) {
 	t.Parallel()
+	if netnstest.Delegate(t) {
+		return
+	}
 	var l servertest.Log
 	s := startLogging(t, &l, "--bind", "0.0.0.0")
 	c := servertest.Dial(t, net.JoinHostPort("127.0.0.1", s.Addr[strings.LastIndexByte(s.Addr, ':')+1:]))

@@ -13,6 +13,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/disqo/disqo/cluster/netnstest"
 	"github.com/disqo/disqo/server/tests/servertest"
 )
 
@@ -107,6 +108,9 @@ func TestReset(t *testing.T) {
 
 func TestMeetByName(t *testing.T) {
 	t.Parallel()
+	if netnstest.Delegate(t) {
+		return
+	}
 	a, b := servertest.Start(t).Dial(t), servertest.Start(t).Dial(t)
 	r := b.Self()
 	require.Equal(t, "-ERR Invalid TCP port specified: x\r\n", a.Do("CLUSTER", "MEET", "localhost", "x"))

@@ -55,7 +55,7 @@ func newNode(program, work, name string, directives ...string) (*node, error) {
 	var err error
 	for range startTries {
 		n.port = process.FreePort()
-		lines := append([]string{"port " + strconv.Itoa(n.port), "dir ./" + name, "logfile log.txt", "loglevel notice"}, directives...)
+		lines := append([]string{"bind 127.0.0.1", "port " + strconv.Itoa(n.port), "dir ./" + name, "logfile log.txt", "loglevel notice"}, directives...)
 		if err = os.WriteFile(filepath.Join(work, n.config()), []byte(strings.Join(lines, "\n")+"\n"), 0o644); err != nil {
 			return nil, err
 		}

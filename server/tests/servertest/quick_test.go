@@ -68,7 +68,7 @@ func needsMoreThanGo(t *testing.T, path string, source any) (calls []string) {
 func isForbidden(call *ast.CallExpr) bool {
 	name := types.ExprString(call.Fun)
 	switch name {
-	case "servertest.Need", "servertest.Interpreter", "servertest.Missing", "exec.LookPath":
+	case "servertest.Need", "servertest.Interpreter", "servertest.Missing", "netnstest.Delegate", "exec.LookPath":
 		return true
 	case "exec.Command":
 		return namesOtherProgram(call.Args[0])
