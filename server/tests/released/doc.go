@@ -1,7 +1,8 @@
 // Package released tests that everything that programs and users can rely on since a release still works the same: the
 // broker's interface (TestInterface), what the client packages export (TestExports), the released client packages
-// (TestClientPackages), a rolling upgrade (TestUpgrade), clusters with nodes of the latest release (TestMixedCluster), and
-// the refusal of older ones (TestSkippedRelease). It also tests that the archives contain all licences.
+// (TestClientPackages), a rolling upgrade (TestUpgrade), clusters with nodes of the latest release (TestMixedCluster),
+// both also with 0.4, and the refusal of older nodes (TestSkippedRelease).
+// It also tests that the archives contain all licences.
 // All tests have the build tag integration. Most need the Git history or other languages.
 //
 // testdata has a folder for each release. Its lists have one line for each fact: a command and its reply, a directive
@@ -18,4 +19,6 @@
 //	cp -r server/tests/{released,servertest,threads} /tmp/release/server/tests/
 //	(cd /tmp/release && go test -tags integration ./server/tests/released -run 'Interface|Exports' -record)
 //	cp -r /tmp/release/server/tests/released/testdata/<commit> server/tests/released/testdata/
+//
+// Delete the lines that depend on timing, such as the entries of the slow log and of the history.
 package released

@@ -125,6 +125,9 @@ GET /v1/queues/steps/times
 GET /v1/queues/steps/history
 GET /v1/history
 DELETE /v1/settings/steps
+GET /v1/canstop
+GET /v1/queues?sort=memoryBytes
+GET /v1/queues/steps?local=true
 `
 
 // routes records the status and the fields of each HTTP reply, and what OpenAPI says about the paths.

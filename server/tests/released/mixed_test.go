@@ -25,7 +25,12 @@ type mixedSteps struct {
 
 // inBothDirections runs a test twice. Clients act at a node of the program origin. other is the other version.
 func inBothDirections(t *testing.T, test func(t *testing.T, origin, other string)) {
-	old, today := releasedBinary(t, latest), servertest.Binary(t)
+	inBothDirectionsWith(t, latest, test)
+}
+
+func inBothDirectionsWith(t *testing.T, release string, test func(t *testing.T, origin, other string)) {
+	old := releasedBinary(t, release)
+	today := servertest.Binary(t)
 	t.Run("from the release", func(t *testing.T) { t.Parallel(); test(t, old, today) })
 	t.Run("from today", func(t *testing.T) { t.Parallel(); test(t, today, old) })
 }
@@ -33,14 +38,21 @@ func inBothDirections(t *testing.T, test func(t *testing.T, origin, other string
 // What a client does at one node counts at the nodes of the other version.
 func TestMixedCluster(t *testing.T) {
 	t.Parallel()
-	inBothDirections(t, func(t *testing.T, origin, other string) {
-		nodes := startCluster(t, withLogAndTubes, origin, other, other)
-		r := beginCases(t, nodes, mixedCases)
-		r.act(t)
-		r.check(t, nodes[0], nodes[1])
-		r.check(t, nodes[0], nodes[2])
-		r.finish(t)
-	})
+	inBothDirections(t, checkMixedCases)
+}
+
+func TestMixedClusterWithOldestPeer(t *testing.T) {
+	t.Parallel()
+	inBothDirectionsWith(t, oldestPeer, checkMixedCases)
+}
+
+func checkMixedCases(t *testing.T, origin, other string) {
+	nodes := startCluster(t, withLogAndTubes, origin, other, other)
+	r := beginCases(t, nodes, mixedCases)
+	r.act(t)
+	r.check(t, nodes[0], nodes[1])
+	r.check(t, nodes[0], nodes[2])
+	r.finish(t)
 }
 
 // A node that was down meanwhile catches up from nodes of the other version.

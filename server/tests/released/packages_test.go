@@ -91,6 +91,14 @@ dead
 			require.Contains(t, c.Do("JSCAN", "BUSYLOOP", "STATE", "finished", "REPLY", "full"), "no such user")
 		},
 	},
+	{ // switches discovery off, checks that a refusal is certain, and adds the next step of a chain
+		since: "33ec685", dir: "testdata/programs/contract", prepare: []string{"PAUSE", "paused", "in"},
+		transcript: "may have been added: false\nfirst\n",
+		check: func(t *testing.T, c *servertest.Client) {
+			require.Equal(t, "1", c.Info("stats", "total_jobs_acked"))
+			require.Equal(t, ":1\r\n", c.Do("QLEN", "next"))
+		},
+	},
 }
 
 // The client packages of each release work with today's broker.

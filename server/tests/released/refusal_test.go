@@ -16,10 +16,10 @@ import (
 
 const upgradePath = "upgrade every node to 0.4 first, one release at a time, or, with appendonly yes, stop all nodes and start them with this version"
 
-// This version works with nodes of the latest release only.
+// This version refuses nodes that are older than oldestPeer.
 var (
-	refusedReleases = releases[:len(releases)-1]
-	refusedRelease  = refusedReleases[len(refusedReleases)-1] // its nodes work with those of the latest release
+	refusedReleases = releases[:slices.Index(releases, oldestPeer)]
+	refusedRelease  = refusedReleases[len(refusedReleases)-1] // its nodes work with those of oldestPeer
 )
 
 // refusalOf returns the error about an outdated node.
@@ -90,11 +90,11 @@ func TestUpgradeAtOnce(t *testing.T) {
 // way out, each job comes once, and none that was acknowledged meanwhile.
 func TestSkippedRelease(t *testing.T) {
 	t.Parallel()
-	throughLatest := func(t *testing.T, nodes cluster) {
-		nodes[1].restart(t, releasedBinary(t, latest))
+	throughOldestPeer := func(t *testing.T, nodes cluster) {
+		nodes[1].restart(t, releasedBinary(t, oldestPeer))
 		nodes[:2].awaitLinks(t)
 		nodes[1:].awaitLinks(t)
-		nodes[2].restart(t, releasedBinary(t, latest))
+		nodes[2].restart(t, releasedBinary(t, oldestPeer))
 		nodes.awaitLinks(t)
 		for _, n := range nodes[1:] {
 			n.restart(t, servertest.Binary(t))
@@ -105,8 +105,8 @@ func TestSkippedRelease(t *testing.T) {
 		directives []string
 		wayOut     func(*testing.T, cluster)
 	}{
-		"through 0.4":               {withLog, throughLatest},
-		"through 0.4 without a log": {withoutLog, throughLatest},
+		"through 0.4":               {withLog, throughOldestPeer},
+		"through 0.4 without a log": {withoutLog, throughOldestPeer},
 		"all at once":               {withLog, upgradeAtOnce},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -186,7 +186,7 @@ func meetOutdatedNode(t *testing.T, release string) {
 			servertest.Until(t, "the node is alone", upgradeWithin, func() bool { return c.Linked(0) })
 			require.Equal(t, int64(1), jobFields(t, c, c.Job("q", "alone"))["repl"])
 
-			old.restart(t, releasedBinary(t, latest))
+			old.restart(t, releasedBinary(t, oldestPeer))
 			old.dial(t).Meet(c)
 			cluster{today, old}.awaitLinks(t)
 		})
@@ -197,7 +197,7 @@ func meetOutdatedNode(t *testing.T, release string) {
 // of 0.4 only, and the old one still hears of its acknowledgements.
 func TestGossipAboutOutdatedNode(t *testing.T) {
 	t.Parallel()
-	nodes := startCluster(t, withLog, releasedBinary(t, refusedRelease), releasedBinary(t, latest))
+	nodes := startCluster(t, withLog, releasedBinary(t, refusedRelease), releasedBinary(t, oldestPeer))
 	old, between := nodes[0], nodes[1]
 	require.NoError(t, old.Stop()) // the new node could not reach a leader of 0.3
 	followerOrOnlyNode(t, nodes[1:].dial(t))
@@ -226,7 +226,7 @@ func TestGossipAboutOutdatedNode(t *testing.T) {
 	for i, n := range nodes.dial(t) {
 		require.IsType(t, int64(0), servertest.Decode(t, n.Do("RPUSH", "list", pushed[i])))
 	}
-	old.restart(t, releasedBinary(t, latest))
+	old.restart(t, releasedBinary(t, oldestPeer))
 	nodes.awaitLinks(t)
 	awaitEmpty(t, nodes.dial(t), "q")
 	for _, n := range nodes.dial(t) {

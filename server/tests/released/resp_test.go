@@ -239,7 +239,7 @@ var masks = []struct {
 	{regexp.MustCompile(`\b[0-9a-f]{40}\b`), "NODE"},
 	{regexp.MustCompile(`(127\.0\.0\.1:)\d{2,}(@\d+)?`), "${1}PORT"},
 	{regexp.MustCompile(`("127\.0\.0\.1" )"\d+"`), `${1}"PORT"`},
-	{regexp.MustCompile(`("(?:ctime|ttl|next-requeue-within|next-awake-within|age|idle|oldest-age|id|token|next|[a-z]+-at)" )\d+`), "${1}N"},
+	{regexp.MustCompile(`("(?:ctime|ttl|next-requeue-within|next-awake-within|age|idle|oldest-age|id|token|next|memory-bytes|[a-z]+-at)" )\d+`), "${1}N"},
 }
 
 // replies records the replies to the conversation. It starts a new broker for it.

@@ -15,7 +15,7 @@ import (
 // Version 0.4 knows no kinds of jobs. Each mix of versions adds two jobs of each kind that it would mistake, and finishes one of them.
 func TestUpgradeKeepsJobsOfEachKind(t *testing.T) {
 	t.Parallel()
-	old := releasedBinary(t, latest)
+	old := releasedBinary(t, oldestPeer)
 	nodes := startCluster(t, withLogAndTubes, old, old, old)
 	require.Equal(t, ok, nodes[0].dial(t).Do("QSET", "ttl-*", "TTL", "86400"))
 	queues, kept := []string{"ttl-list", "ttl-moved", "ttl-tube", "endless"}, 0
@@ -49,7 +49,7 @@ func TestUpgradeKeepsJobsOfEachKind(t *testing.T) {
 // Version 0.4 records a pause-tube as a PAUSE too. That must not outlast it.
 func TestUpgradeKeepsATubePause(t *testing.T) {
 	t.Parallel()
-	old := releasedBinary(t, latest)
+	old := releasedBinary(t, oldestPeer)
 	n := startNode(t, old, withLogAndTubes)
 	n.dial(t).Do("PAUSE", "default", "in")
 	require.Equal(t, "PAUSED", dialTubes(t, n.dial(t)).do(t, "pause-tube default 3600"))

@@ -19,7 +19,15 @@ import (
 // stay what they are in all later mixes.
 func TestUpgrade(t *testing.T) {
 	t.Parallel()
-	old := releasedBinary(t, latest)
+	upgradeAndGoBack(t, releasedBinary(t, latest))
+}
+
+func TestUpgradeFromOldestPeer(t *testing.T) {
+	t.Parallel()
+	upgradeAndGoBack(t, releasedBinary(t, oldestPeer))
+}
+
+func upgradeAndGoBack(t *testing.T, old string) {
 	u := startUpgrade(t, old, listLoad(), keyLoad())
 	var state lasting
 	u.afterRestart = func(changed int, step string) {
@@ -36,13 +44,13 @@ func TestUpgrade(t *testing.T) {
 	awaitEmpty(t, u.dial(t), "fenced")
 }
 
-// A cluster of a refused release keeps its jobs on the way here through the latest release, one node after the other.
-func TestUpgradeByWayOfLatestRelease(t *testing.T) {
+// A cluster of a refused release keeps its jobs on the way here through oldestPeer, one node after the other.
+func TestUpgradeByWayOfOldestPeer(t *testing.T) {
 	t.Parallel()
 	old := releasedBinary(t, refusedRelease)
 	nodes := startCluster(t, withLog, old, old, old)
 	var kept []string
-	for round, program := range []string{releasedBinary(t, latest), servertest.Binary(t)} {
+	for round, program := range []string{releasedBinary(t, oldestPeer), servertest.Binary(t)} {
 		kept = append(kept, keep(t, nodes.dial(t), fmt.Sprint("before round ", round+1))...)
 		for _, n := range nodes {
 			n.restart(t, program)
