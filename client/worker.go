@@ -28,6 +28,10 @@ type Worker struct {
 	// its connection breaks: then the context of the handler ends, and another worker may have the job.
 	Held bool
 
+	// AckOnReturn acknowledges a job whose handler returns nil after it has seen that its lease is lost, as version 0.4
+	// did. That has no effect if another worker has got the job meanwhile.
+	AckOnReturn bool
+
 	Handlers int                              // how many jobs run at once; 0: one
 	StopTime time.Duration                    // how long running jobs may take when the worker stops; 0: 30 seconds
 	Log      *slog.Logger                     // gets a line for each failure; nil: the client's
@@ -163,6 +167,7 @@ func (h *handler) do(ctx context.Context, j *Job, l *lease) {
 	began := time.Now()
 	var err error
 	returned := false
+	finished := false
 	defer func() {
 		if p := recover(); p != nil {
 			stack := debug.Stack()
@@ -174,7 +179,7 @@ func (h *handler) do(ctx context.Context, j *Job, l *lease) {
 		took := time.Since(began)
 		command, options := h.outcome(l.ctx, j, err)
 		first, until := l.stop()
-		h.report(ctx, &report{job: j, command: command, options: options, revision: j.revision, success: err == nil, first: first, until: until})
+		h.report(ctx, &report{job: j, command: command, options: options, revision: j.revision, success: finished, first: first, until: until})
 		if h.w.Done != nil {
 			h.w.Done(j, took, err)
 		}
@@ -182,7 +187,8 @@ func (h *handler) do(ctx context.Context, j *Job, l *lease) {
 	handling := &handlerContext{Context: l.ctx}
 	err = h.w.Handle(handling, j)
 	returned = true
-	if err == nil && handling.mayHaveGivenUp() {
+	finished = err == nil && !handling.mayHaveGivenUp()
+	if err == nil && !finished && !h.w.AckOnReturn {
 		err = ErrLeaseLost
 	}
 }

@@ -32,12 +32,14 @@ final class Consumer
     /**
      * @param bool $held whether jobs return to their queue as soon as this process is gone
      * @param ?Closure(): bool $waits whether replace() should still wait for the end of an outage; null: it does not
+     * @param bool $ackOnReturn whether a handler that has seen isLost() still acknowledges its job, with the token
      */
     public function __construct(
         private readonly Client $client,
         private readonly Log $log,
         private readonly bool $held = false,
         private readonly ?Closure $waits = null,
+        public readonly bool $ackOnReturn = false,
     ) {
         $this->lease = new Lease($client, $held);
         $this->reports = new Reports($log);
@@ -154,7 +156,8 @@ final class Consumer
     public function finish(Job $job, string $command, string|int ...$options): void
     {
         $succeeded = $command === 'ACKJOB' && ($options[0] ?? null) !== 'FAILED';
-        $this->report($job, $command, $succeeded ? $job->id : $job->delivery(), $options);
+        $fenced = $this->ackOnReturn && $job->sawLoss(); // it must not end the delivery of another worker
+        $this->report($job, $command, $succeeded && !$fenced ? $job->id : $job->delivery(), $options);
     }
 
     /**

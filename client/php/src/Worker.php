@@ -44,6 +44,8 @@ final class Worker
      * @param bool $held whether a job returns to its queue as soon as this process is gone, without using up a try. It
      *     also returns if its connection breaks: then it is lost, and another worker may have it
      * @param bool $roundRobin whether the queues take turns instead
+     * @param bool $ackOnReturn whether a job is done even if its handler returns after it has caught Stopped or seen
+     *     isLost(), as in version 0.4. A lost job stays if another worker has got it meanwhile
      */
     public function __construct(
         private readonly Client $client,
@@ -54,6 +56,7 @@ final class Worker
         private readonly ?Closure $done = null,
         bool $held = false,
         private readonly bool $roundRobin = false,
+        private readonly bool $ackOnReturn = false,
     ) {
         if ($queues === [] || array_filter($queues, fn (mixed $q): bool => !is_string($q) || $q === '') !== []) {
             throw new InvalidArgumentException('disqo: a worker needs the names of its queues, for example [\'mail\']');
@@ -62,7 +65,7 @@ final class Worker
         $this->log = new Log($log);
         $worker = WeakReference::create($this); // a cycle would keep the process that renews leases alive
         $waits = static fn (): bool => Clock::now() < $worker->get()->stopAt;
-        $this->consumer = new Consumer($client, $this->log, $held, $waits);
+        $this->consumer = new Consumer($client, $this->log, $held, $waits, $ackOnReturn);
     }
 
     /**
@@ -165,6 +168,9 @@ final class Worker
             $this->stopped = null;
             $this->handling = true;
             Failure::unlessFinished(Fork::confine(fn () => ($this->handle)($job)));
+            if ($this->ackOnReturn) {
+                return null;
+            }
             return $job->sawLoss() ? new Stopped('the lease was lost') : $this->stopped;
         } catch (Throwable $e) {
             $chosen = $e instanceof Retry || $e instanceof Postpone; // it may save the progress of a stopped handler

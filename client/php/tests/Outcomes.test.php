@@ -248,6 +248,18 @@ return [
         Check::same(0, $broker->do('QLEN', 'default'));
     },
 
+    'with ack_on_return, a lost job continues its chain' => function () use ($app, $with, $work): void {
+        [$broker] = $with('default', 'RETRY', 3);
+        $queue = $app(['nodes' => $broker->address, 'ack_on_return' => true])->make('queue')->connection();
+        $id = $queue->push((new Call())->chain([new Call()]));
+        $work(function (Call $call) use ($broker, $id): void {
+            $broker->do('DELJOB', $id);
+            Check::until('the loss is known', $call->job->isLost(...));
+        });
+        Check::same(1, $broker->do('QLEN', 'default'));
+        Check::same(true, str_contains($broker->do('INFO', 'all'), 'cmdstat_ackjob'));
+    },
+
     'under a rate, a worker waits at the broker instead of sleeping' => function () use ($with, $work): void {
         [$broker, $queue] = $with('high', 'RATE', 10, 1);
         $queue->bulk([new Call(), new Call(), new Call()], '', 'high');

@@ -269,6 +269,23 @@ return [
         $consumer->finish($job, 'ACKJOB');
     }),
 
+    'ackOnReturn acknowledges a lost job, but not the delivery of another worker' => function (): void {
+        foreach ([false, true] as $ackOnReturn) {
+            [$broker] = Broker::cluster(1);
+            $client = new Client([$broker->address]);
+            $id = $client->add('q', 'x', retry: 3);
+            $handle = function (Job $job) use ($broker): void {
+                $broker->do('NACK', $job->id);
+                $broker->do('GETJOB', 'WITHTOKEN', 'FROM', 'q');
+                Check::until('the loss is known', $job->isLost(...));
+                posix_kill(getmypid(), SIGTERM);
+            };
+            (new Worker($client, ['q'], $handle, log: new NullLogger(), ackOnReturn: $ackOnReturn))->run();
+            Check::same($ackOnReturn, str_contains($broker->do('INFO', 'all'), 'cmdstat_ackjob'));
+            Check::same('x', $broker->show($id, 'body'));
+        }
+    },
+
     'SIGTERM lets the running job end' => function () use ($start, $gone): void {
         [$broker] = Broker::cluster(1);
         [$client, $record] = [new Client([$broker->address]), new Record()];

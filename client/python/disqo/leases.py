@@ -119,7 +119,8 @@ class Leases:
                 self._changed.wait()
             return lease.until if lease else time.monotonic()
 
-    def finish(self, job: str, *command: Union[str, bytes, int], otherwise: Optional[Fallback] = None) -> None:
+    def finish(self, job: str, *command: Union[str, bytes, int], otherwise: Optional[Fallback] = None,
+               fenced: bool = False) -> None:
         """Send how a job ended to one node after another until one answers.
 
         A success goes without the token, so that it counts even if it is late. It is repeated until stop_repeating(),
@@ -127,6 +128,7 @@ class Leases:
 
         A result or a failure that no node takes is left out, so that the job does not run again because of it.
         otherwise is called if the broker refuses the command, or has no memory for it.
+        With fenced, a success keeps the token too, so that it cannot end a later delivery.
         """
         until = self.end(job)
         if job in self._inherited:
@@ -135,7 +137,7 @@ class Leases:
         if success or "BODY" in command:
             until = math.inf
         try:
-            self._tell(job.partition(":")[0] if success else job, until, command, otherwise)
+            self._tell(job.partition(":")[0] if success and not fenced else job, until, command, otherwise)
         finally:
             self._client.release(job)
 

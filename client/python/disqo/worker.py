@@ -46,6 +46,7 @@ class Job:
     """Is set when another worker may have the job, or the time to stop is over.
 
     A handler that has seen it set counts as interrupted, even if it returns: its job goes back to the queue.
+    The worker's ack_on_return changes that.
     """
     kicks: int = 0
     """How often the job has come back from being dead. A broker of version 0.3 does not say."""
@@ -161,13 +162,15 @@ class Worker:
         retry is over. It also returns if its connection breaks: then its cancelled is set, and
         another worker may have it.
     round_robin: whether the queues take turns instead.
+    ack_on_return: whether a job is done even if handle returns after it has seen job.cancelled, as in
+        version 0.4. That has no effect if another worker has got the job meanwhile.
     """
 
     def __init__(
         self, client: Client, queues: Union[str, Sequence[str]], handle: Callable[[Job], object],
         *, handlers: int = 1, stop_time: float = 30,
         done: Optional[Callable[[Job, float, Optional[BaseException]], object]] = None,
-        held: bool = False, round_robin: bool = False,
+        held: bool = False, round_robin: bool = False, ack_on_return: bool = False,
     ) -> None:
         if not callable(handle):
             raise TypeError(f"handle must be a function that takes a job, not {handle!r}")
@@ -181,6 +184,7 @@ class Worker:
         self._done = done
         self._held = held
         self._round_robin = round_robin
+        self._ack_on_return = ack_on_return
         self._stopping: Optional[float] = None  # since when
         self._pid = os.getpid()  # of the process that runs the worker
         self._runner = Runner()
@@ -322,7 +326,7 @@ class Worker:
             self._report(job, error, interrupted)
         if self._done is not None:
             progress.busy_until = math.inf
-            if interrupted and error is None:
+            if interrupted and error is None and not self._ack_on_return:
                 error = CancelledError("the handler has returned because its job was cancelled")
             failure = self._runner.call(self._done, job, end - start, error)
             if failure is not None:
@@ -330,7 +334,9 @@ class Worker:
 
     def _report(self, job: Job, error: Optional[BaseException], interrupted: bool) -> None:
         """Tell the broker how a job ended."""
-        if interrupted:
+        if interrupted and error is None and self._ack_on_return:
+            self._leases.finish(job.delivery, "ACKJOB", *result_option(job.delivery, job._result), fenced=True)
+        elif interrupted:
             give_back(self._leases, job.delivery, job._next_body)
         elif error is None:
             self._leases.finish(job.delivery, "ACKJOB", *result_option(job.delivery, job._result))

@@ -132,6 +132,23 @@ def test_handler_hears_that_its_lease_is_lost(broker: Broker) -> None:
             assert cancelled.wait(90)
 
 
+@pytest.mark.parametrize("ack_on_return, redelivered, left", [(False, False, 1), (True, False, 0), (True, True, 1)])
+def test_ack_on_return(broker: Broker, ack_on_return: bool, redelivered: bool, left: int) -> None:
+    def handle(job: disqo.Job) -> None:
+        worker.stop()
+        if redelivered:
+            broker.run("NACK", job.id)
+            broker.run("GETJOB", "WITHTOKEN", "FROM", "q")
+        job.cancelled.set()
+        assert job.cancelled.is_set()
+
+    with disqo.Client(broker.address) as client:
+        client.add("q", "x")
+        worker = disqo.Worker(client, "q", handle, ack_on_return=ack_on_return)
+        worker.run()
+    assert broker.jobs() == left
+
+
 def test_no_node() -> None:
     with disqo.Client(f"127.0.0.1:{free_port()}") as client:
         with pytest.raises(disqo.Unreachable):

@@ -123,6 +123,22 @@ class WorkerTest < DisqoTest
     assert_equal ["queued", "queued", "dead", nil], ends
   end
 
+  def test_ack_on_return
+    b = broker
+    c = client(b.url)
+    handlers = { "returns" => :stopping?.to_proc, "raises" => ->(job) { raise "stop" if job.stopping? },
+                 "loses" => ->(job) { job.lose && job.lost? } }
+    ends = handlers.map do |queue, handler|
+      id = c.add(queue, "", maxtries: 1)
+      run_jobs(1, through: c, queues: [queue], ack_on_return: true) do |job|
+        job.worker.stop
+        handler.call(job)
+      end
+      b.show(id)&.fetch("state")
+    end
+    assert_equal [nil, "queued", "active"], ends
+  end
+
   def test_a_handler_learns_that_its_job_is_lost
     b = broker
     c = client(b.url)

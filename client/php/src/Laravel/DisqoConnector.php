@@ -62,6 +62,7 @@ final class DisqoConnector implements ConnectorInterface
             ($database === 0 ? '' : "db$database:") . $config['prefix'],
             self::keep($config['keep']),
             isset($config['keep_place']) ? (bool) $config['keep_place'] : null,
+            (bool) ($config['ack_on_return'] ?? false),
         );
     }
 

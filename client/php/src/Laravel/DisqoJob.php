@@ -152,7 +152,7 @@ final class DisqoJob extends Job implements JobContract
             $this->releaser->giveUp($this->delivery, $this->limit, (string) $this->reason());
         } elseif ($this->hasFailed()) {
             $this->consumer->fail($this->delivery, $this->reason() ?? 'the job has called fail()');
-        } elseif ($this->delivery->sawLoss()) {
+        } elseif ($this->delivery->sawLoss() && !$this->consumer->ackOnReturn) {
             $this->consumer->finish($this->delivery, 'NACK', 'FREE');
         } else {
             Timeout::pausedDuring(fn () => $this->consumer->finish($this->delivery, 'ACKJOB'));
@@ -229,7 +229,8 @@ final class DisqoJob extends Job implements JobContract
         } catch (Throwable $e) {
             throw $this->error = $e;
         } finally {
-            if ($this->delivery->sawLoss()) {
+            $done = $this->consumer->ackOnReturn && $this->error === null;
+            if ($this->delivery->sawLoss() && !$done) {
                 $this->giveBack();
             }
         }

@@ -41,6 +41,7 @@ final class DisqoQueue extends Queue implements QueueContract, ClearableQueue
      * @param string $prefix comes before the name of each queue in the broker
      * @param int $keep seconds that the broker keeps a job after its end; 0: as the queue says
      * @param ?bool $keepPlace see Releaser
+     * @param bool $ackOnReturn see Consumer
      */
     public function __construct(
         private readonly Client $client,
@@ -53,10 +54,11 @@ final class DisqoQueue extends Queue implements QueueContract, ClearableQueue
         private readonly string $prefix = '',
         int $keep = 0,
         ?bool $keepPlace = null,
+        bool $ackOnReturn = false,
     ) {
         $this->dispatchAfterCommit = $afterCommit;
         $this->terms = new Terms($client, $retryAfter, $ttl, $keep);
-        $this->consumer = new Consumer($client, $log, waits: Caller::workerGoesOn(...));
+        $this->consumer = new Consumer($client, $log, waits: Caller::workerGoesOn(...), ackOnReturn: $ackOnReturn);
         $this->followUp = new FollowUp($client, $this->terms, $log);
         $this->poller = new Poller($client, $this->consumer, $blockFor);
         $this->releaser = new Releaser($client, $this->consumer, $this->terms, $log, $keepPlace);

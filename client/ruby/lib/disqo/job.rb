@@ -89,7 +89,7 @@ module Disqo
     def lose = @taken = true
 
     # Whether the worker is stopping. A long handler can ask this, save its progress, and return. Once it has got true,
-    # the job goes back to its queue.
+    # the job goes back to its queue, unless the worker has ack_on_return.
     def stopping? = @reported_stopping = !@worker.nil? && @worker.stopping?
 
     # Whether stopping? has answered true, so that the handler may have left its work unfinished.

@@ -27,8 +27,9 @@ module Disqo
     #        also returns if its connection breaks: then it is lost, and another worker may have it
     # done:: is called with job, seconds and error (or nil) after each job, for metrics
     # last_try:: is called with a job, and says whether a limit that the broker does not know allows no further try
+    # ack_on_return:: whether a job is done even if its block returns because the worker stops, as in version 0.4
     def initialize(client, queues:, threads: 5, stop_time: 25, held: false, logger: client.logger, done: nil,
-                   round_robin: false, last_try: nil, &handler)
+                   round_robin: false, last_try: nil, ack_on_return: false, &handler)
       raise ArgumentError, "a worker needs a block" unless handler
       raise ArgumentError, "a worker needs names of queues" if queues.empty? || queues.any? { |q| q.to_s.empty? }
       raise ArgumentError, "a worker needs threads" unless threads.positive?
@@ -40,6 +41,7 @@ module Disqo
       @threads = threads
       @stop_time = stop_time
       @held = held
+      @ack_on_return = ack_on_return
       @logger = logger
       @done = done
       @isolation = Isolation.new(self, last_try)
@@ -207,6 +209,7 @@ module Disqo
     # Whether the handler may have ended because the worker stops.
     # @rbs (Job, Exception?) -> bool
     def stopped?(job, error)
+      return false if @ack_on_return && error.nil?
       return true if cut_off? # the handler may have swallowed Stopped, or wrapped it in another error
 
       job.reported_stopping? && job.retries? && !error.is_a?(Bury) && !error.is_a?(Fail)
