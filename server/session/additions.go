@@ -21,7 +21,8 @@ import (
 //   - Once they are admitted, nothing refuses them. The transaction lock keeps the queues as they are, and an ADDJOB outside of it
 //     skips its own checks. A job that gets too few copies stays.
 //
-// If the EXEC removes nothing, each ADDJOB stands for itself.
+// If the EXEC removes nothing, each ADDJOB stands for itself. With "compatibility 0.4" it always does, and a refusal
+// stops only list commands.
 
 // additions is what an EXEC adds, and what was decided about that. It is zero outside an EXEC.
 type additions struct {
@@ -68,6 +69,9 @@ func (s *Session) admitPush(passesOn bool) error {
 // includeJobs finds the ADDJOBs of a transaction that removes something. If other clients could take the room that its additions need,
 // it extends the span over all commands, unless one of them cannot keep its place there.
 func (s *Session) includeJobs(t *transaction, span *listSpan) {
+	if s.Config.Get().Like04() {
+		return
+	}
 	a := &s.atomic.additions
 	contested, fits, namesJobs := len(span.targets) > 0, !s.deletesInCluster(t), false
 	for cmd, args := range s.commandsOf(t) {
@@ -226,9 +230,13 @@ func (s *Session) exemptJob(spec *store.Spec) (keeps bool) {
 }
 
 // refusalOf returns why a command of an EXEC must not run after a refused addition, or nil.
-func (a *additions) refusalOf(cmd *Command) error {
+func (s *Session) refusalOf(cmd *Command) error {
+	a := &s.atomic.additions
 	switch {
 	case a.err == nil:
+		return nil
+	case len(a.queues) == 0 && s.Config.Get().Like04(): // a CONFIG SET meanwhile must not split what was refused together
+		return nil
 	case cmd.Forecast.Removes:
 		return errAdditionRefused
 	case cmd.IsAddJob && len(a.queues) > 0:

@@ -155,7 +155,7 @@ func (s *Session) PurgeDate() store.PurgeDate { return s.atomic.deletions.date }
 
 // runInExec runs a command of an EXEC, unless a refused addition forbids that, or it is a deletion whose replacements are not safe.
 func (s *Session) runInExec(cmd *Command, args [][]byte) {
-	if err := s.atomic.additions.refusalOf(cmd); err != nil {
+	if err := s.refusalOf(cmd); err != nil {
 		s.atomic.listRefused = s.atomic.listRefused || cmd.IsAddJob
 		s.Reply.Error(fault.Refusal(cmd.Name, fault.Text(err)))
 		return

@@ -14,8 +14,8 @@ var yesNo = map[bool]string{true: "yes", false: "no"}
 
 // directives are those that settingsOf can return.
 var directives = []string{
-	"beanstalk-user", "cluster-node-timeout", "cluster-require-majority", "command-scope", "databases", "default-backoff", "default-onexpire",
-	"default-replicate", "default-sync",
+	"beanstalk-user", "cluster-node-timeout", "cluster-require-majority", "command-scope", "compatibility", "databases",
+	"default-backoff", "default-onexpire", "default-replicate", "default-sync",
 	"max-job-size", "max-queue-name", "maxmemory-fair", "queue", "rename-command", "replace-lost-after", "requirepass", "sentinel-name", "sentinel-pass", "user",
 }
 
@@ -51,6 +51,7 @@ func settingsOf(c *config.Config) []setting {
 		public("default-sync", strconv.Itoa(min(c.DefaultSync, c.DefaultReplicate))),
 		public("maxmemory-fair", yesNo[c.MaxMemoryFair]),
 		public("command-scope", c.CommandScope),
+		public("compatibility", c.Compatibility),
 		public("databases", strconv.Itoa(c.Databases)),
 		public("max-job-size", strconv.FormatInt(c.MaxJobSize, 10)),
 		public("max-queue-name", strconv.Itoa(c.MaxQueueName)),
