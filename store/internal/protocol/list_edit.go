@@ -57,7 +57,7 @@ func (s *Shard) addBeside(now int64, q *queues.Queue, h uint32, spec *model.Spec
 		own.Priority, spec.Attributes = p, &own
 	}
 	s.FixTail(q, fx)
-	spec.Side = q.Tail()
+	spec.Side = q.FilledAt()
 	_, waits, err = s.add(now, spec, fx)
 	return waits, err
 }

@@ -86,7 +86,10 @@ func (s *Registry) ToBeMoved(now int64, m *model.Move, fx *model.Effects) uint32
 func (q *Queue) nextJob(last bool) (h uint32) {
 	switch g := q.limiter; {
 	case g != nil && g.rules.Groups.Fair:
-		h = g.turn.line.end(last && !g.rules.Groups.Ordered)
+		if g.rules.Groups.Ordered && !q.IsUndecided() {
+			last = q.IsReversed()
+		}
+		h = g.turn.line.end(last)
 	case last:
 		h, _ = q.jobs.GetAt(q.jobs.Len() - 1)
 	default:

@@ -16,6 +16,17 @@ func (q *Queue) Phase() wire.ListPhase { return q.list.phase }
 // IsUndecided reports whether the next push or pop decides the direction of the list.
 func (q *Queue) IsUndecided() bool { return q.list.phase == wire.ListUndecided }
 
+// IsReversed reports whether the oldest job of the list has the last place.
+func (q *Queue) IsReversed() bool { return q.list.phase == wire.ListReversed }
+
+// FilledAt returns the end of the list that has the newest job; 0 if nobody has said.
+func (q *Queue) FilledAt() model.Side {
+	if q.IsReversed() {
+		return q.list.tail.Opposite()
+	}
+	return q.list.tail
+}
+
 // IsProvisional reports whether the list is undecided or reversed.
 func (q *Queue) IsProvisional() bool {
 	return q.list.phase == wire.ListUndecided || q.list.phase == wire.ListReversed
@@ -23,7 +34,9 @@ func (q *Queue) IsProvisional() bool {
 
 // setPhase changes and records the phase of a list that has a tail. fx is nil if that is not recorded.
 func (s *Registry) setPhase(q *Queue, phase wire.ListPhase, fx *model.Effects) {
-	q.list.phase, q.list.stack = phase, phase == wire.ListReversed
+	q.list.phase = phase
+	q.list.stack = phase == wire.ListReversed
+	s.followPhase(q)
 	if fx != nil && s.IsRecording() {
 		s.journalList(q, fx)
 	}

@@ -8,7 +8,8 @@ import (
 	"github.com/disqo/disqo/store/model"
 )
 
-// The jobs of an ORDERED group are delivered by their places, so that must be the order of their arrival.
+// The jobs of an ORDERED group are delivered by their places, so that must be the order of their arrival. A reversed list has
+// its places in the opposite order, so its groups are read from the back; see list_phases.go.
 
 // Errors of commands that would break the order.
 var (
@@ -28,20 +29,44 @@ func (s *Registry) followGroup(g *limiter, key []byte) {
 
 // awaitsEarlier reports whether an earlier job keeps an ORDERED group from delivering. The group must have queued jobs.
 func (s *Registry) awaitsEarlier(grp *group) bool {
-	first := grp.line.end(false)
-	if grp.active > 0 || s.StandingOf(first)&isQueued == 0 {
+	if grp.active > 0 {
 		return true
 	}
-	if len(s.limiters.places) == 0 || grp.limiter.queue == nil {
+	q := grp.limiter.queue
+	first := grp.line.end(q != nil && q.IsReversed())
+	switch {
+	case s.StandingOf(first)&isQueued == 0:
+		return true
+	case q == nil:
+		return false
+	case q.IsUndecided() && s.StandingOf(grp.line.end(true))&isQueued == 0: // a pop may choose either end
+		return true
+	case len(s.limiters.places) == 0:
 		return false
 	}
-	places := s.limiters.places[groupName{grp.limiter.queue.name, grp.key}]
+	places := s.limiters.places[groupName{q.name, grp.key}]
 	return len(places) > 0 && places[0] < s.PlaceOf(first)
+}
+
+// followPhase is called when the phase of a list has changed, because other jobs may come first in its ORDERED groups now.
+func (s *Registry) followPhase(q *Queue) {
+	if q.limiter == nil || !q.limiter.rules.Groups.Ordered {
+		return
+	}
+	q.limiter.groups.Ascend("", func(_ string, grp *group) bool {
+		if grp.queued > 0 {
+			s.placeGroup(grp)
+		}
+		return true
+	})
 }
 
 // checkPush returns an error if a push would put an element in front of others in an ORDERED list.
 func (q *Queue) checkPush(side model.Side, after *model.Outlook) error {
-	if side.IsValid() && q.Rules().Ordered() && after.Length > 0 && side == cmp.Or(after.Tail, q.list.tail).Opposite() {
+	if !side.IsValid() || !q.Rules().Ordered() || q.IsUndecided() {
+		return nil
+	}
+	if after.Length > 0 && side == cmp.Or(after.Tail, q.FilledAt()).Opposite() {
 		return errPushInOrder
 	}
 	return nil
@@ -49,7 +74,7 @@ func (q *Queue) checkPush(side model.Side, after *model.Outlook) error {
 
 // CheckPop returns an error if a pop asks for the newest element of an ORDERED list.
 func (q *Queue) CheckPop(side model.Side) error {
-	if side != 0 && q.Rules().Ordered() && q.live && q.jobs.Len() > 0 && side == q.list.tail {
+	if side != 0 && q.Rules().Ordered() && q.live && q.jobs.Len() > 0 && side == q.FilledAt() && !q.IsUndecided() {
 		return errPopInOrder
 	}
 	return nil
@@ -68,8 +93,12 @@ type groupName struct{ queue, key string }
 
 // FollowOrder makes sure that the job that is added next comes last in its group, if the queue is ORDERED.
 func (s *Registry) FollowOrder(q *Queue, spec *model.Spec) {
-	if q.Rules().Ordered() {
-		s.followGroup(q.limiter, groupOf(spec.Attributes))
+	if !q.Rules().Ordered() {
+		return
+	}
+	s.followGroup(q.limiter, groupOf(spec.Attributes))
+	if q.IsReversed() && len(spec.Unique) > 0 {
+		spec.Place = nil // that of ReservePlace would come first here
 	}
 }
 
