@@ -4,12 +4,14 @@ import (
 	"context"
 	"io"
 	"net"
+	"slices"
 	"testing"
 	"time"
 
 	"github.com/stretchr/testify/require"
 
 	"github.com/disqo/disqo/cmd/disqo/importer/disque"
+	"github.com/disqo/disqo/cmd/disqo/importer/disqueaof"
 	"github.com/disqo/disqo/cmd/disqo/importer/report"
 	"github.com/disqo/disqo/cmd/disqo/importer/target"
 	"github.com/disqo/disqo/server/tests/servertest"
@@ -120,6 +122,31 @@ func TestImportGoesOnAfterARefusal(t *testing.T) {
 	require.Regexp(t, `\n\d+ jobs were put before\n$`, out)
 	require.Equal(t, 9100, registered(t, c))
 	require.Equal(t, 9100, len(newIDs(t, file+".imported")))
+}
+
+func TestImportKeepsTheOrderAfterARefusal(t *testing.T) {
+	t.Parallel()
+	s := servertest.Start(t)
+	o, err := parseDisque([]string{"--to", s.Addr, unpack(t, t.TempDir(), "stopped.aof")[0]})
+	require.NoError(t, err)
+	im := &disque.Importer{Options: o, Now: func() time.Time { return now }, Stdout: io.Discard, Stderr: io.Discard}
+	p, err := im.Read()
+	require.NoError(t, err)
+	p.Jobs = slices.DeleteFunc(p.Jobs, func(j *disqueaof.Job) bool { return j.Delay > 0 })[:3]
+	bodies := []any{"1", "too long", "3"}
+	for i, j := range p.Jobs {
+		j.Queue = []byte("q")
+		j.Body = []byte(bodies[i].(string))
+	}
+	c := s.Dial(t)
+	c.Do("QSET", "q", "MAXBYTES", "5")
+	_, err = im.Put(t.Context(), p)
+	require.ErrorContains(t, err, "MAXBYTES")
+	c.Do("QUNSET", "q")
+	im.Resume = true
+	_, err = im.Put(t.Context(), p)
+	require.NoError(t, err)
+	require.Equal(t, bodies, servertest.Decode(t, c.Do("LRANGE", "q", "0", "-1")))
 }
 
 // After an interrupt, the import reads the replies for the jobs that it sent, and sends no more.

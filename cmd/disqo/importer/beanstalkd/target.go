@@ -38,6 +38,10 @@ func (m *Mover) store(ctx context.Context, jobs []sourceJob) (stored []sourceJob
 		return nil, err
 	}
 	for i, j := range jobs {
+		id, added := replies[i].(string)
+		if overtakes := added && refused != nil && j.state == jobReady; overtakes && m.writer.Withdraw(id) {
+			continue
+		}
 		if err := m.confirm(ctx, j, replies[i]); err != nil {
 			refused = cmp.Or(refused, err)
 		} else {

@@ -17,7 +17,7 @@ import (
 //
 //	old-id new-id   the job was put into the broker and has this new id
 //	old-id ?        the job is about to be sent; only for jobs with RETRY 0
-//	old-id -        the broker rejected the job
+//	old-id -        the broker rejected the job, or the import has taken it back
 //
 // If the last event of a job is ?, the broker may have the job. Such a job has RETRY 0 (at most once), so --resume does
 // not send it again. Jobs with another RETRY have no ? line. --resume sends them again if their reply was lost, so they
@@ -98,6 +98,10 @@ func (l *progressFile) begin(jobs []*disqueaof.Job) error {
 	if !once {
 		return nil
 	}
+	return l.sync()
+}
+
+func (l *progressFile) sync() error {
 	if err := l.flush(); err != nil {
 		return err
 	}

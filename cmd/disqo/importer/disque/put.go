@@ -74,12 +74,17 @@ func (im *Importer) putBatch(ctx context.Context, w *target.Writer, l *progressF
 	o.Unknown = len(sent)
 	var rejected error
 	var command []byte
+	var overtakers []putJob
+	hasGap := map[string]bool{} // by queue
 	for _, j := range sent {
 		ttl, delay := remaining(j, now)
 		command = appendAddJob(command[:0], j, ttl, delay, im.copies(j))
 		err := w.Write(ctx, command, 1, func(replies []any) error {
 			if no, refused := replies[0].(resp.ErrorReply); refused {
 				rejected = cmp.Or(rejected, refusal(j, target.ReplyError(no)))
+				hasGap[string(j.Queue)] = true
+			} else if hasGap[string(j.Queue)] && j.Retry > 0 { // a job with RETRY 0 must never be put twice
+				overtakers = append(overtakers, putJob{j, fmt.Sprint(replies[0])})
 			}
 			return im.noteReply(l, o, j, replies[0])
 		})
@@ -88,7 +93,39 @@ func (im *Importer) putBatch(ctx context.Context, w *target.Writer, l *progressF
 		}
 	}
 	err := w.Flush(ctx)
+	if err == nil {
+		err = withdraw(w, l, o, overtakers)
+	}
 	return errors.Join(rejected, err, l.flush())
+}
+
+// putJob is a job with its id in the broker.
+type putJob struct {
+	job *disqueaof.Job
+	id  string
+}
+
+// withdraw takes back the jobs that have overtaken a rejected one, so that --resume puts all in their order. The progress file says so
+// first: a crash in between then doubles a job, and does not lose it.
+func withdraw(w *target.Writer, l *progressFile, o *Outcome, overtakers []putJob) error {
+	if len(overtakers) == 0 {
+		return nil
+	}
+	for _, put := range overtakers {
+		l.note(put.job, "-")
+	}
+	if err := l.sync(); err != nil {
+		return err
+	}
+	for _, put := range overtakers {
+		if w.Withdraw(put.id) {
+			o.Left++
+			o.Put--
+		} else {
+			l.note(put.job, put.id)
+		}
+	}
+	return nil
 }
 
 // noteReply records what the broker has answered to the ADDJOB of a job.

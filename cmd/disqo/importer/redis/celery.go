@@ -118,11 +118,15 @@ func (t *keyTarget) addTasks(ctx context.Context, l taskList, tasks []element, p
 		queued[e.body]++
 	}
 	var refused error
+	var overtakers []string
 	count := func(replies []any) error {
 		if no, ok := replies[0].(resp.ErrorReply); ok {
 			refused = cmp.Or[error](refused, keyRefusal{t.name, no})
 		} else {
 			added++
+			if refused != nil {
+				overtakers = append(overtakers, fmt.Sprint(replies[0]))
+			}
 		}
 		return nil
 	}
@@ -135,6 +139,11 @@ func (t *keyTarget) addTasks(ctx context.Context, l taskList, tasks []element, p
 	}
 	if err == nil {
 		err = t.writer.Flush(ctx)
+	}
+	for _, id := range overtakers {
+		if err == nil && t.writer.Withdraw(id) {
+			added--
+		}
 	}
 	return added, cmp.Or(err, refused)
 }
