@@ -12,6 +12,9 @@ import (
 // ImportHold marks the pause of an unfinished import. See [model.ImportHold].
 const ImportHold = model.ImportHold
 
+// ExpiredKept is for how long ONEXPIRE dead keeps a job. See [model.ExpiredKept].
+const ExpiredKept = model.ExpiredKept
+
 // QueueMode is what an export saves about a queue besides its jobs and settings.
 type QueueMode = queues.Mode
 

@@ -24,7 +24,7 @@ func (r *Record) Append(dst []byte) []byte {
 	case Header:
 		o = o.word("format", r.Format).number("version", int64(r.Version)).number("at", r.At).word("release", r.Release)
 	case Settings, Schedule:
-		o = o.bytes("name", r.Name).bytes("text", r.Text).number("runs", int64(r.Runs))
+		o = o.bytes("name", r.Name).bytes("text", r.Text).number("runs", int64(r.Runs)).number("at", r.At)
 	case Job, Result:
 		o = r.appendJob(o)
 	case Key:
@@ -38,6 +38,11 @@ func (r *Record) Append(dst []byte) []byte {
 		o = o.anyNumber("records", r.Records).word("missing", r.Missing)
 	}
 	return o.raw("}\n")
+}
+
+// AddNumber adds a field to a valid line that ends with its "}". It overrides an earlier field with that name.
+func AddNumber(line []byte, name string, n int64) []byte {
+	return object(line[:len(line)-1]).anyNumber(name, n).raw("}")
 }
 
 func (r *Record) appendJob(o object) object {

@@ -16,6 +16,9 @@ import (
 
 // check refuses a record that lacks a field, or that peers and the AOF's reader would take for corrupt once it is stored.
 func (r *Record) check() error {
+	if err := fits("queue", r.Queue, math.MaxUint16); err != nil {
+		return err
+	}
 	switch r.Type {
 	case Header:
 		if r.Format != Format {
@@ -87,6 +90,3 @@ func (r *Record) checkSizes() error {
 		fits("worker", r.Worker, wire.MaxWorker), fits("result", r.Result, maxResult),
 	)
 }
-
-// Place returns what orders the jobs of a queue that have the same priority, in nanoseconds.
-func (r *Record) Place() int64 { return r.Created + wire.Yield(r.Yield).Distance() }

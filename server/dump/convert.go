@@ -31,6 +31,16 @@ func (r *Record) SetJob(j *store.Job, now int64) {
 		}
 	} else if !jobkind.Endless(j.Expires - j.Created/1e6) {
 		r.TTLLeft = max(1, j.Expires-now)
+		if j.Attributes != nil && j.Attributes.Generation%2 == 1 {
+			r.SetDeadLeft(now)
+		}
+	}
+}
+
+// SetDeadLeft sets KeepLeft to how much longer ONEXPIRE dead would keep a dead job. now is by the clock of DiedAt.
+func (r *Record) SetDeadLeft(now int64) {
+	if r.DiedAt != 0 && r.TTLLeft != 0 {
+		r.KeepLeft = min(max(1, r.DiedAt+store.ExpiredKept-now), store.ExpiredKept)
 	}
 }
 

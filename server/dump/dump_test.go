@@ -133,6 +133,7 @@ func TestConversionKeepsAllOfAJob(t *testing.T) {
 	}
 	got.SetJob(&j, 100)
 	got.Kind, got.State, got.Due, got.Tail, got.UniqueLeft = want.Kind, want.State, want.Due, want.Tail, want.UniqueLeft
+	want.KeepLeft = want.DiedAt + store.ExpiredKept - 100
 	require.Equal(t, want, got)
 	j.Expires = store.Forever * 1000
 	got.SetJob(&j, 100)

@@ -60,6 +60,8 @@ const (
 
 // Record is one line. Times are Unix milliseconds, and the fields that end in Left are milliseconds, too.
 // After Parse, its slices are valid until the next Parse or a change of the line.
+//
+// Version 0.5 refuses unknown fields, but ignores those of other types. So some fields serve several types.
 type Record struct {
 	Type  Type
 	DB    int    // see package keyspace
@@ -93,7 +95,7 @@ type Record struct {
 	// Of Result.
 	Result   []byte // nil: there is none
 	EndedAt  int64
-	KeepLeft int64
+	KeepLeft int64 // also of a dead Job; see SetDeadLeft
 
 	// List has Tail, Phase, Stack, TTLLeft and IDSum.
 	IDSum     uint32         // TTLLeft applies only if this is 0, or the sum of ID.Sum over the queued jobs of the list
@@ -108,7 +110,7 @@ type Record struct {
 	// Of Header.
 	Format, Release string
 	Version         int
-	At              int64
+	At              int64 // also of Schedule: its last run, or else its creation
 
 	// Of End.
 	Records int64  // between the header and the end

@@ -7,15 +7,20 @@ import (
 
 // Restored is what a job from an export has besides the options of a new one. Its attributes say whether it is dead.
 type Restored struct {
-	Kind    jobkind.Kind
-	Tail    Side  // of its list; 0: not known
-	Created int64 // nanoseconds of the cluster's time; 0: now
-	TTLLeft int64 // milliseconds; 0: the job never expires
-	Due     int64 // when it enters its queue, in milliseconds of this node's time; may have passed
-	Counts  wire.Counts
-	Failure *wire.Failure // may be nil
-	Exempt  bool          // its queue held it under the rules that it has now, so they do not refuse it
+	Kind     jobkind.Kind
+	Tail     Side  // of its list; 0: not known
+	Created  int64 // nanoseconds of the cluster's time; 0: now
+	Mirrored int64 // replaces Created in a list whose tail is at the other end now; 0: not known
+	DeadLeft int64 // the rest of ExpiredKept for a dead job, in milliseconds
+	TTLLeft  int64 // milliseconds; 0: the job never expires
+	Due      int64 // when it enters its queue, in milliseconds of this node's time; may have passed
+	Counts   wire.Counts
+	Failure  *wire.Failure // may be nil
+	Exempt   bool          // its queue held it under the rules that it has now, so they do not refuse it
 }
+
+// ExpiredKept is for how long ONEXPIRE dead keeps a job after its death, in milliseconds.
+const ExpiredKept = 7 * 24 * 3600_000
 
 // Presence is what a node has of a job that is about to be restored. Of the answers of several nodes, the highest counts.
 // The values are part of the protocol between nodes.

@@ -31,6 +31,7 @@ A backup is a file of disqo export (- is standard input), or the folders that
 BACKUP wrote; name those of all nodes in one command. Everything is checked before
 the first job is imported. Jobs keep their IDs, options and order. Jobs and
 settings that the cluster already has are skipped. Other clients can keep working.
+A file may be compressed with gzip.
 
 For Redis and beanstalkd, stop producers and workers first. valkey[s]:// is the
 same as redis[s]://.

@@ -26,6 +26,10 @@ type jobBatch struct {
 	jobs    []jobImport
 	added   chan *jobImport // has room for all, so Added never blocks
 	waiting int
+
+	gaps   gaps
+	busy   map[string]bool              // the queues with a Busy job
+	latest map[dump.Sequence]*jobImport // of each ORDERED group
 }
 
 // jobImport is a job of a jobBatch.
@@ -47,36 +51,72 @@ func (j *jobImport) Added(err error) {
 // startJobs adds jobs at this node, in their order. Call finish for their outcomes.
 func (c *importCall) startJobs(items []*importItem) *jobBatch {
 	n := c.s.Node
-	b := &jobBatch{s: c.s, jobs: make([]jobImport, len(items)), added: make(chan *jobImport, len(items))}
-	deadline, systemAhead, busy := n.Waits.DeadlineIn(importCopiesWait), n.Time.SystemAhead(), map[string]bool{}
+	b := &jobBatch{
+		s: c.s, jobs: make([]jobImport, len(items)), added: make(chan *jobImport, len(items)),
+		gaps: c.newGaps(), busy: map[string]bool{}, latest: map[dump.Sequence]*jobImport{},
+	}
+	deadline := n.Waits.DeadlineIn(importCopiesWait)
+	systemAhead := n.Time.SystemAhead()
 	var spec store.Spec
 	for i, it := range items {
 		j := &b.jobs[i]
-		j.item, j.added, it.outcome = it, b.added, dump.Busy
-		if busy[string(it.name)] { // it must not overtake
+		j.item = it
+		j.added = b.added
+		it.outcome = dump.Busy
+		b.awaitPredecessor(j, deadline)
+		if b.busy[string(it.name)] || b.gaps.holdBack(it) { // it must not overtake
 			continue
 		}
 		j.describe(&spec, systemAhead)
 		if c.dryRun {
 			j.settle(n.Queues.PreviewRestore(&spec))
+			b.gaps.note(it)
 			continue
 		}
 		found, waits, err := n.Queues.Restore(&spec, &c.s.Logged)
 		if waits {
-			j.waits, j.stays = true, spec.Side != 0
+			j.waits = true
+			j.stays = spec.Side != 0
 			b.waiting++
-			if len(it.Unique) == 0 || !n.Leader.IsOrdered(it.name) {
-				continue
-			}
-			b.await(deadline) // until it has its key, the next job of its group could be delivered first
-		} else {
-			j.settle(found, err)
+			continue
 		}
-		if it.outcome == dump.Busy {
-			busy[string(it.name)] = true
-		}
+		j.settle(found, err)
+		b.noteOutcome(it)
 	}
 	return b
+}
+
+// awaitPredecessor waits for the previous job of an ORDERED group. Until that has its key and its copies, it may still be refused or
+// withdrawn, and then this one would be delivered first.
+func (b *jobBatch) awaitPredecessor(j *jobImport, deadline clock.Deadline) {
+	isOrdered := b.s.Node.Leader.IsOrdered
+	if !isOrdered(j.item.name) {
+		return
+	}
+	sequence, ok := j.item.Sequence(isOrdered)
+	if !ok {
+		return
+	}
+	previous := b.latest[sequence]
+	b.latest[sequence] = j
+	if previous == nil || !previous.mayLoseItsPlace() {
+		return
+	}
+	if previous.waits {
+		b.await(deadline)
+	}
+	b.noteOutcome(previous.item)
+}
+
+// mayLoseItsPlace reports whether a job depends on the answers of other nodes to enter its queue.
+func (j *jobImport) mayLoseItsPlace() bool { return !j.stays || len(j.item.Unique) > 0 }
+
+// noteOutcome keeps later jobs behind one that was not added.
+func (b *jobBatch) noteOutcome(it *importItem) {
+	b.gaps.note(it)
+	if it.outcome == dump.Busy {
+		b.busy[string(it.name)] = true
+	}
 }
 
 // describe overwrites a spec with the job. systemAhead is by how many milliseconds the clock of its due time is ahead of this node's.
@@ -84,7 +124,7 @@ func (j *jobImport) describe(spec *store.Spec, systemAhead int64) {
 	r := &j.item.Record
 	j.restored = store.Restored{
 		Kind: r.Kind, Created: r.Created, TTLLeft: r.TTLLeft, Counts: wire.Counts{Nacks: r.Nacks, Redeliveries: r.Redeliveries}, Failure: r.Failure(),
-		Exempt: j.item.exempt,
+		Exempt: j.item.exempt, Mirrored: r.MirroredPlace(), DeadLeft: r.KeepLeft,
 	}
 	*spec = store.Spec{
 		ID: r.ID, Queue: j.item.name, Body: r.Body, Delay: r.Delay, Retry: r.Retry, Repl: r.Replicate, Attributes: r.Attributes(),

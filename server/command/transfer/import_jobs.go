@@ -36,7 +36,14 @@ func (c *importCall) importJobs(jobs []*importItem) error {
 			it.outcome = dump.AtMostOnce
 		}
 	}
-	jobs = undecidedItems(jobs)
+	c.holdBackFollowers(jobs)
+	err := c.addJobs(undecidedItems(jobs))
+	c.holdBackFollowers(jobs)
+	return err
+}
+
+// addJobs is importJobs for the jobs that the client may add.
+func (c *importCall) addJobs(jobs []*importItem) error {
 	markExempt(c.s, jobs)
 	n := c.s.Node
 	switch {
@@ -161,6 +168,7 @@ func ImportAtLeader(s *session.Session, args [][]byte) {
 			it.refuse(err)
 		}
 	}
+	c.holdBackFollowers(jobs)
 	c.addAsLeader(undecidedItems(jobs))
 	letters, refusals := importOutcomes(jobs)
 	fanout.ReplyRecords(s, letters, refusals...)

@@ -105,3 +105,41 @@ func TestImportNeedsMostNodesUnlessForced(t *testing.T) {
 	require.Contains(t, c.Do("IMPORT", "RECORDS", importedJob("q", 2, queuedFields)), "-INCOMPLETE half of the nodes")
 	importUntilPresent(t, c, importedJob("q", 2, queuedFields))
 }
+
+func TestOrderedListFromRedisFollowsItsFirstUse(t *testing.T) {
+	t.Parallel()
+	for script, want := range map[string]string{
+		"LPUSH q 4":        "1234",
+		"RPUSH q 0":        "3210",
+		"RPOP q":           "23",
+		"LPOP q":           "21",
+		"RPOPLPUSH q work": "23",
+		"QFILLEDBY q LPUSH;ADDJOB q 4 0 UNIQUE k;LSET q 1 x": "12x4",
+	} {
+		c := servertest.Start(t).Dial(t)
+		runEach(t, c, "QSET q ORDERED", "RPUSH q 3 2 1", "QFILLEDBY q UNKNOWN")
+		runEach(t, c, strings.Split(script, ";")...)
+		for _, body := range want {
+			jobs := servertest.Decode(t, c.Do("GETJOB", "COUNT", "9", "FROM", "q")).([]any)
+			require.Len(t, jobs, 1, script)
+			require.Equal(t, string(body), jobs[0].([]any)[2], script)
+			c.Do("ACKJOB", jobs[0].([]any)[1].(string))
+		}
+	}
+}
+
+func TestImportHoldsBackAGroupThroughEachNode(t *testing.T) {
+	t.Parallel()
+	for i, node := range servertest.Cluster(t, 3, "--queue", "*", "ORDERED", "MAXBYTES", "5") {
+		c := node.Dial(t)
+		queue := fmt.Sprint("q", i)
+		lines := importedJob(queue, 1, queuedFields) + importedJob(queue, 2, queuedFields+`,"unique":"k","body":"too long"`) +
+			importedJob(queue, 3, queuedFields) + importedJob(queue, 4, queuedFields+`,"group":"other"`)
+		var letters string
+		servertest.Until(t, "each job is settled", time.Minute, func() bool {
+			letters = importReply(t, c, "FORCE", "RECORDS", lines)[0].(string)
+			return !strings.Contains(letters, "b")
+		})
+		require.Regexp(t, "[ap]rr[ap]", letters)
+	}
+}

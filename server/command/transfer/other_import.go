@@ -155,7 +155,7 @@ func settingOf(s *session.Session, r *dump.Record) (*rules.Setting, error) {
 }
 
 func scheduleOf(r *dump.Record) settings.Schedule {
-	return settings.Schedule{Name: string(r.Name), Text: string(r.Text), Runs: r.Runs}
+	return settings.Schedule{Name: string(r.Name), Text: string(r.Text), Runs: r.Runs, Ran: r.At}
 }
 
 // addOther adds a record at this node, which passes it on to the others.

@@ -109,7 +109,7 @@ func mayUseSetting(s *session.Session, setting *rules.Setting) bool {
 
 func (p *otherPage) readSchedules() {
 	p.s.Node.Scheduler.StoredFrom(p.from, func(sc settings.Schedule, queue string) bool {
-		return p.visit(sc.Name, queue, &dump.Record{Type: dump.Schedule, Name: []byte(sc.Name), Text: []byte(sc.Text), Runs: sc.Runs})
+		return p.visit(sc.Name, queue, &dump.Record{Type: dump.Schedule, Name: []byte(sc.Name), Text: []byte(sc.Text), Runs: sc.Runs, At: sc.Ran})
 	})
 }
 

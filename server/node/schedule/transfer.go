@@ -3,6 +3,7 @@ package schedule
 import (
 	"errors"
 	"fmt"
+	"time"
 
 	"github.com/disqo/disqo/store"
 	"github.com/disqo/disqo/store/settings"
@@ -38,16 +39,17 @@ func (s *Scheduler) CheckStored(sc settings.Schedule, queue string) error {
 	return err
 }
 
-// Restore adds a schedule that CheckStored has accepted, unless there is one with its name. It keeps its time zone and its count
-// of runs, but does not catch up with the runs since its export.
+// Restore adds a schedule that CheckStored has accepted, unless there is one with its name. It keeps its time zone, its count
+// of runs and its due times. The runs since its export count as missed, as after a restart.
 func (s *Scheduler) Restore(st Store, sc settings.Schedule) (added bool, err error) {
-	wall, room := s.node.SystemTime(), true
+	ran := s.restoredRan(sc)
+	room := true
 	err = st.Update(sc.Name, len(sc.Name)+2*len(sc.Text), false, func(t Table, now int64, fx *store.Effects) { // two records
 		old := t.ScheduleOf(sc.Name)
 		if old.Text != "" {
 			return
 		}
-		room = t.SetSchedule(max(now, old.At+2), sc.Name, sc.Text, wall, fx)
+		room = t.SetSchedule(max(now, old.At+2), sc.Name, sc.Text, ran, fx)
 		added = room
 		if added && sc.Runs > 0 {
 			stored := t.ScheduleOf(sc.Name)
@@ -59,4 +61,22 @@ func (s *Scheduler) Restore(st Store, sc settings.Schedule) (added bool, err err
 		return false, ErrTooMany
 	}
 	return added, err
+}
+
+// restoredRan returns the time from which a restored schedule goes on. Nodes that were up take recent runs for merely late, and would
+// make them all in a burst. So it leaves only the last of them.
+func (s *Scheduler) restoredRan(sc settings.Schedule) int64 {
+	wall := s.node.SystemTime()
+	if sc.Ran == 0 {
+		return wall
+	}
+	p, _ := s.cache.parse(sc.Text) // CheckStored has read it
+	st := state{parsed: p}
+	next := st.after(sc.Ran, sc.Ran)
+	if next < wall-missedAfter || st.after(next, next) > wall {
+		return sc.Ran
+	}
+	first := time.UnixMilli(next)
+	last := p.times.Last(first, time.UnixMilli(wall))
+	return p.times.Last(first, last.Add(-time.Millisecond)).UnixMilli()
 }

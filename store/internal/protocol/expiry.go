@@ -13,7 +13,7 @@ import (
 // otherwise the setting would turn new jobs and the runs of a schedule away for a week.
 
 // expiredKept is for how long ONEXPIRE dead keeps a job after its death, in milliseconds.
-const expiredKept = 7 * 24 * 3600_000
+const expiredKept = model.ExpiredKept
 
 // expiredReason is the reason of a job that ONEXPIRE dead has kept.
 const expiredReason = "expired"

@@ -200,7 +200,17 @@ func (s *Shard) restoreSlot(now int64, h uint32, spec *model.Spec, fx *model.Eff
 	added := j.Created()
 	s.SetKind(h, j, r.Kind)
 	j.ResetCounts(r.Counts)
-	if r.Created != 0 {
+	q := s.JobQueue(j)
+	if r.Tail.IsValid() && s.RestoreDirection(now, q, r.Tail, fx) {
+		s.announceTurn(now, q, fx)
+	}
+	switch {
+	case r.Mirrored != 0 && r.Tail.IsValid() && r.Tail != q.Tail():
+		j.PlaceAt(min(r.Mirrored, added))
+		if spec.Attributes != nil {
+			spec.Attributes.Yield = 0 // Mirrored includes it
+		}
+	case r.Created != 0:
 		j.PlaceAt(min(r.Created, added))
 	}
 	s.NoteImported(h, added)
@@ -224,8 +234,20 @@ func (s *Shard) restoreSlot(now int64, h uint32, spec *model.Spec, fx *model.Eff
 	if r.Failure != nil {
 		s.SetFailure(h, *r.Failure)
 	}
-	if q := s.JobQueue(j); r.Tail.IsValid() && s.RestoreDirection(now, q, r.Tail, fx) {
-		s.announceTurn(now, q, fx)
+	if table.IsDead(generationOf(spec.Attributes)) && s.keepsExpired(h, j, q.Rules()) {
+		restoreRetention(now, j, spec)
+	}
+}
+
+// restoreRetention gives a dead job the time that ONEXPIRE dead would still have kept it beyond its TTL. That counts from its death,
+// so the age of the backup would use it up.
+func restoreRetention(now int64, j *table.Slot, spec *model.Spec) {
+	switch until := now + min(spec.Restored.DeadLeft, expiredKept); {
+	case until <= j.Expires():
+	case len(spec.Unique) > 0: // a longer TTL would also keep its key, which turns new jobs away
+		spec.Attributes.DiedAt = until - expiredKept
+	default:
+		j.ExpireAt(until)
 	}
 }
 

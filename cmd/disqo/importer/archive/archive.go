@@ -28,7 +28,7 @@ type Entry struct {
 	Line  []byte // ends in "\n"; valid during the call that got it
 }
 
-// Archive has the selected records of some files and folders. If several files have an ID, the first counts.
+// Archive has the selected records of some files and folders. If several files have an ID, the first counts; but see latest.go.
 type Archive struct {
 	options  Options
 	files    []*os.File
@@ -37,6 +37,8 @@ type Archive struct {
 	queues   []string
 	warnings []string
 	pauses   []dump.Record // see FullPauses
+	lists    map[listName]*savedList
+	stacks   map[listName]bool // the lists whose consumers take from the tail
 
 	queueNumbers map[string]uint32 // only during Open
 }
@@ -46,12 +48,15 @@ func Open(ctx context.Context, paths []string, o Options) (*Archive, error) {
 	if o.Progress == nil {
 		o.Progress = func(_, _ int64) {}
 	}
-	a := &Archive{options: o, queueNumbers: map[string]uint32{}}
+	a := &Archive{options: o, queueNumbers: map[string]uint32{}, lists: map[listName]*savedList{}, stacks: map[listName]bool{}}
+	a.index.latest.numbers = map[subject]uint32{}
 	if err := a.read(ctx, paths); err != nil {
 		return nil, errors.Join(err, a.Close())
 	}
 	a.queueNumbers = nil
+	a.index.latest.numbers = nil
 	a.index.sort()
+	a.measureLists()
 	return a, nil
 }
 
@@ -70,8 +75,8 @@ func (a *Archive) read(ctx context.Context, paths []string) error {
 	return a.readFolders(ctx, folders)
 }
 
-// add indexes a line of the latest file, if its record is selected.
-func (a *Archive) add(r *dump.Record, line span) {
+// add indexes a line of the latest file, if its record is selected. savedAt is the time of its backup, or 0.
+func (a *Archive) add(r *dump.Record, line span, savedAt int64) {
 	if !a.options.Select.Selects(r) {
 		return
 	}
@@ -85,7 +90,12 @@ func (a *Archive) add(r *dump.Record, line span) {
 		a.queues = append(a.queues, string(name))
 		a.queueNumbers[a.queues[queue]] = queue
 	}
-	a.index.add(location{place: r.Place(), line: line, id: r.ID, queue: queue, file: uint32(len(a.files) - 1), kind: r.Type, stage: stageOf(r)})
+	l := location{
+		place: r.Place(), savedAt: savedAt, line: line, id: r.ID, queue: queue, file: uint32(len(a.files) - 1), kind: r.Type, stage: stageOf(r),
+		subject: a.index.latest.note(r, a.queues[queue], savedAt, a.index.count), undated: savedAt != 0 && lacksTime(r),
+	}
+	a.noteList(r, &l)
+	a.index.add(l)
 }
 
 // stageOf returns the type in whose turn a record is imported. A pause that lets jobs in comes first, so that no worker gets them.
@@ -101,10 +111,21 @@ func stageOf(r *dump.Record) dump.Type {
 func (a *Archive) Each(yield func(Entry) error) (err error) {
 	var line []byte
 	ahead := newReadAhead(int(a.index.runs))
+	yielded := map[*savedList]int64{}
 	for _, key := range a.index.order {
 		at := a.index.at(key.number)
 		if line, err = ahead.read(a.files[at.file], at.run, at.line, line); err != nil {
 			return err
+		}
+		if at.undated {
+			if line, err = addTime(line, at.savedAt); err != nil {
+				return err
+			}
+		}
+		if at.tail != 0 {
+			list := a.lists[listName{at.queue, at.tail}]
+			line = list.addMirror(line, yielded[list])
+			yielded[list]++
 		}
 		line = append(line, '\n')
 		if err := yield(Entry{at.kind, at.id, a.queues[at.queue], line}); err != nil {

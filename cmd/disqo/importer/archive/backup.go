@@ -152,7 +152,7 @@ func (b *backup) write(queue string, r *dump.Record) {
 	r.SetStoreName(queue)
 	if b.archive.options.Select.Selects(r) {
 		b.line = r.Append(b.line[:0])
-		b.archive.add(r, b.lines.add(b.line[:len(b.line)-1]))
+		b.archive.add(r, b.lines.add(b.line[:len(b.line)-1]), b.at)
 	}
 }
 
@@ -177,7 +177,10 @@ func (b *backup) writeJobs(ctx context.Context) error {
 func (b *backup) writeKeys() {
 	for id, k := range b.keys {
 		if b.jobs[id] == nil && k.left() > 0 {
-			b.write(k.queue, &dump.Record{Type: dump.Key, ID: id, Unique: []byte(k.text), UniqueLeft: k.left(), Replicate: unique.MaxKeepers})
+			b.write(k.queue, &dump.Record{
+				Type: dump.Key, ID: id, Unique: []byte(k.text), UniqueLeft: k.left(), Replicate: unique.MaxKeepers,
+				Created: k.clock.wall(k.clock.now) * 1e6, // only a job that is newer than its folder can have taken it over
+			})
 		}
 	}
 }
@@ -217,7 +220,7 @@ func (b *backup) writeSchedules() {
 		case json.Unmarshal([]byte(e.Text), &text) != nil || len(text.Add) == 0:
 			b.archive.warn("the schedule %q is left out, because this release cannot read it", e.Name)
 		default:
-			b.write(string(text.Add[0]), &dump.Record{Type: dump.Schedule, Name: []byte(e.Name), Text: []byte(e.Text), Runs: e.Runs})
+			b.write(string(text.Add[0]), &dump.Record{Type: dump.Schedule, Name: []byte(e.Name), Text: []byte(e.Text), Runs: e.Runs, At: e.Ran})
 		}
 	}
 }

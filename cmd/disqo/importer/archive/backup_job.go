@@ -181,5 +181,8 @@ func (j *job) describe(r *dump.Record, texts *spool) (err error) {
 	if j.end == nil {
 		r.State, r.Due = j.state()
 	}
+	if r.State == dump.Dead {
+		r.SetDeadLeft(j.clock.wall(j.clock.now))
+	}
 	return nil
 }

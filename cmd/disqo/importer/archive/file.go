@@ -3,6 +3,7 @@ package archive
 import (
 	"bufio"
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -19,9 +20,13 @@ const (
 	filteredHint  = "If you have filtered or edited the file, import it with --filtered"
 )
 
+var errArray = errors.New("this is a JSON array, not JSON Lines: convert it with jq -c '.[]' FILE")
+
+func cutShort(err error) error { return fmt.Errorf("the file was cut short or is damaged: %w", err) }
+
 func (a *Archive) readFile(ctx context.Context, path string) error {
 	if path == "-" {
-		return a.readStream(ctx, "standard input", a.options.Stdin)
+		return a.readText(ctx, "standard input", a.options.Stdin, nil, 0)
 	}
 	f, err := os.Open(path)
 	if err != nil {
@@ -33,23 +38,29 @@ func (a *Archive) readFile(ctx context.Context, path string) error {
 		return err
 	}
 	if !info.Mode().IsRegular() {
-		return a.readStream(ctx, path, f)
+		return a.readText(ctx, path, f, nil, 0)
 	}
-	a.files = append(a.files, f)
-	return a.readLines(ctx, path, f, info.Size())
+	return a.readText(ctx, path, f, f, info.Size())
 }
 
-// readStream keeps a copy of what can be read only once.
-func (a *Archive) readStream(ctx context.Context, name string, stream io.Reader) error {
+// readText checks and indexes what source yields. file has the same bytes, and a size; it is nil if they can be read only once. The
+// archive keeps a copy of such a text, and of one that it has to decode.
+func (a *Archive) readText(ctx context.Context, name string, source io.Reader, file *os.File, size int64) error {
+	raw := bufio.NewReaderSize(source, bufferSize)
+	in, err := decode(raw)
+	if err != nil {
+		return fmt.Errorf("%s, line 1: %w", name, err)
+	}
+	if in == raw && file != nil {
+		a.files = append(a.files, file)
+		return a.readLines(ctx, name, &lineReader{in: in, file: file}, size)
+	}
 	copied, err := a.addSpool()
 	if err != nil {
 		return err
 	}
-	err = a.readLines(ctx, name, io.TeeReader(stream, copied.writer), 0)
-	if err := copied.flush(); err != nil {
-		return err
-	}
-	return err
+	err = a.readLines(ctx, name, &lineReader{in: in, file: copied.file, copied: copied}, 0)
+	return cmp.Or(copied.flush(), err)
 }
 
 // addSpool makes a temporary file the latest file of the archive.
@@ -62,14 +73,13 @@ func (a *Archive) addSpool() (*spool, error) {
 }
 
 // readLines checks and indexes the latest file. size is 0 if it is not known.
-func (a *Archive) readLines(ctx context.Context, name string, file io.Reader, size int64) error {
-	in := bufio.NewReaderSize(file, bufferSize)
+func (a *Archive) readLines(ctx context.Context, name string, lines *lineReader, size int64) error {
 	e := export{archive: a, name: name}
-	var line []byte
-	for number, offset := 1, int64(0); ; number, offset = number+1, offset+int64(len(line)) {
-		var err error
-		if line, err = readLine(in, line[:0]); err != nil {
-			return fmt.Errorf("%s: %w", name, err)
+	for number := 1; ; number++ {
+		offset := lines.offset
+		line, err := lines.next(ctx)
+		if err != nil {
+			return e.atLine(number, err)
 		}
 		if len(line) == 0 {
 			return e.atLine(max(1, number-1), e.finish())
@@ -86,19 +96,6 @@ func (a *Archive) readLines(ctx context.Context, name string, file io.Reader, si
 	}
 }
 
-// readLine appends a line of any length, with its line break. It appends nothing at the end of the file.
-func readLine(in *bufio.Reader, line []byte) ([]byte, error) {
-	for {
-		part, err := in.ReadSlice('\n')
-		line = append(line, part...)
-		if err == io.EOF {
-			return line, nil
-		} else if err != bufio.ErrBufferFull {
-			return line, err
-		}
-	}
-}
-
 // export checks the lines of a file, which may have several whole exports in a row.
 type export struct {
 	archive *Archive
@@ -106,6 +103,7 @@ type export struct {
 	record  dump.Record
 	last    dump.Type // of the record before; 0: there was none
 	count   int64     // records since the header
+	at      int64     // of that header; 0: not known
 }
 
 func (e *export) atLine(number int, err error) error {
@@ -125,7 +123,7 @@ func (e *export) take(whole []byte, offset int64) error {
 	}
 	r := &e.record
 	if err := r.Parse(line); err != nil {
-		return e.explain(string(line), err)
+		return e.explain(string(line[:min(len(line), bufferSize)]), err)
 	}
 	if err := e.checkOrder(r); err != nil && !e.archive.options.Filtered {
 		return fmt.Errorf("%w. %s", err, filteredHint)
@@ -134,13 +132,14 @@ func (e *export) take(whole []byte, offset int64) error {
 	switch r.Type {
 	case dump.Header:
 		e.count = 0
+		e.at = r.At
 	case dump.End:
 		if r.Missing != "" {
 			e.archive.warn("%s is an incomplete export, because nodes did not answer: %s", e.name, r.Missing)
 		}
 	default:
 		e.count++
-		e.archive.add(r, span{offset, len(line)})
+		e.archive.add(r, span{offset, len(line)}, e.at)
 	}
 	return nil
 }
@@ -181,15 +180,15 @@ func (e *export) explain(line string, err error) error {
 	case strings.Contains(line, "}\r{"):
 		return errors.New("the lines end in CR alone: save the file with LF or CRLF")
 	case errors.Is(err, dump.ErrCutShort):
-		return fmt.Errorf("the file was cut short or is damaged: %w", err)
+		return cutShort(err)
 	case e.last != 0, line[0] == '{' && !strings.HasPrefix(line, "{\x00"):
 		return err
 	case line[0] == '[':
-		return errors.New("this is a JSON array, not JSON Lines: convert it with jq -c '.[]' FILE")
-	case strings.HasPrefix(line, "\x1f\x8b"):
-		return errors.New("the file is compressed with gzip: unpack it, or use gunzip -c FILE | disqo import -")
+		return errArray
+	case strings.HasPrefix(line, gzipMagic):
+		return errors.New("the file is compressed twice: unpack it once, or use gunzip -c FILE | disqo import -")
 	case strings.HasPrefix(strings.TrimLeft(strings.ToValidUTF8(line, ""), "\x00"), "{"):
-		return errors.New("the file is in UTF-16 or UTF-32: save it as UTF-8")
+		return errors.New("the file is in UTF-32 or another unknown encoding: save it as UTF-8")
 	case strings.HasSuffix(e.name, ".aof"):
 		return errors.New("this is not an export: to import an AOF of Disqo, name its whole folder")
 	}

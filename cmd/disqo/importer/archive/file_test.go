@@ -2,11 +2,14 @@ package archive
 
 import (
 	"bytes"
+	"compress/gzip"
 	"context"
+	"encoding/binary"
 	"os"
 	"path/filepath"
 	"strings"
 	"testing"
+	"unicode/utf16"
 
 	"github.com/stretchr/testify/require"
 
@@ -32,6 +35,23 @@ func save(t *testing.T, text string) string {
 	path := filepath.Join(t.TempDir(), "jobs.jsonl")
 	require.NoError(t, os.WriteFile(path, []byte(text), 0o600))
 	return path
+}
+
+func gzipped(t *testing.T, text string) string {
+	var out strings.Builder
+	z := gzip.NewWriter(&out)
+	_, err := z.Write([]byte(text))
+	require.NoError(t, err)
+	require.NoError(t, z.Close())
+	return out.String()
+}
+
+func inUTF16(order binary.AppendByteOrder, text string) string {
+	var out []byte
+	for _, unit := range utf16.Encode([]rune(text)) {
+		out = order.AppendUint16(out, unit)
+	}
+	return string(out)
 }
 
 type records []dump.Record
@@ -76,11 +96,13 @@ func load(t *testing.T, o Options, paths ...string) (all records, warnings strin
 
 func TestFilesAsEditorsSaveThem(t *testing.T) {
 	t.Parallel()
-	long := strings.Repeat("x", 2*bufferSize)
+	long := strings.Repeat(`é😀"}\`, bufferSize/4)
 	text := header + jobLine(2, long) + jobLine(1, "old") + endOf2
 	for _, text := range []string{
 		text, byteOrderMark + text, strings.TrimSpace(text), strings.ReplaceAll(text, "\n", "\r\n"), strings.ReplaceAll(text, "\n", " \n\n\t"),
-		text + byteOrderMark + text,
+		text + byteOrderMark + text, gzipped(t, text), gzipped(t, text[:99]) + gzipped(t, text[99:]),
+		inUTF16(binary.LittleEndian, text), inUTF16(binary.BigEndian, text), inUTF16(binary.BigEndian, byteOrderMark+text),
+		gzipped(t, inUTF16(binary.LittleEndian, byteOrderMark+text)),
 	} {
 		for _, path := range []string{save(t, text), "-"} {
 			all, warnings := load(t, Options{Stdin: strings.NewReader(text)}, path)
@@ -93,6 +115,7 @@ func TestFilesAsEditorsSaveThem(t *testing.T) {
 func TestDamagedFiles(t *testing.T) {
 	t.Parallel()
 	a, b := jobLine(1, "a"), jobLine(2, "b")
+	packed := gzipped(t, header+a+b+endOf2)
 	for _, test := range []struct {
 		text, want string
 		mayFilter  bool
@@ -107,8 +130,13 @@ func TestDamagedFiles(t *testing.T) {
 		{header + "\nnonsense\n", "3: expected a JSON object", false},
 		{"{\n", "1: a record must be on one line", false},
 		{"[" + header, "1: this is a JSON array", false},
-		{"\xff\xfe{\x00", "1: the file is in UTF-16", false},
-		{"\x1f\x8b\x08", "1: the file is compressed", false},
+		{"\xff\xfe\x00\x00{\x00\x00\x00", "1: the file is in UTF-32", false},
+		{"\xff\xfe{\x00x", "1: the UTF-16 file was cut short", false},
+		{"\xff\xfe{\x00\x00\xd8x\x00", "1: the UTF-16 file is damaged", false},
+		{packed[:len(packed)-1], "5: the gzip file was cut short", false},
+		{packed[:len(packed)-1] + "x", "5: the gzip file is damaged", false},
+		{gzipped(t, packed), "1: the file is compressed twice", false},
+		{"\x1f\x8b\x08", "1: the gzip file was cut short", false},
 		{strings.ReplaceAll(header+a, "\n", "\r"), "1: the lines end in CR", false},
 		{"REDIS0011", "1: this is not a file of disqo export", false},
 	} {

@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"github.com/disqo/disqo/server/dump"
+	"github.com/disqo/disqo/store"
 	"github.com/disqo/disqo/store/jobid"
 )
 
@@ -19,16 +20,24 @@ type index struct {
 	count  uint32
 	runs   uint32    // see readahead.go
 	order  []sortKey // of the import; set by sort
+
+	latest   latest
+	outdated []uint32 // the jobs that order lacks because of their keys; set by sort
 }
 
 // location says where a line is. It has no pointers, so the garbage collector skips the blocks.
 type location struct {
 	place       int64
+	savedAt     int64 // the time of its backup in Unix milliseconds, or 0
 	line        span
 	id          jobid.ID
 	queue, file uint32
 	run         uint32
+	subject     uint32 // see latest.note
 	kind, stage dump.Type
+	tail        store.Side // of the list of an element, or 0
+	undated     bool       // see lacksTime
+	repeated    bool       // another record with its type and ID counts
 }
 
 // sortKey has the number of a location, and the fields that decide most comparisons.
@@ -60,13 +69,33 @@ func (l *location) continues(previous *location) bool {
 	return l.file == previous.file && l.place >= previous.place
 }
 
-// sort sets the order. Of the records with the same type and ID, it keeps the first.
+// sort sets the order. Of the records with the same type and ID, it keeps the first whose key is not outdated.
 func (x *index) sort() {
-	seen := idSet{x, maphash.MakeSeed(), make([]uint32, 2<<bits.Len32(x.count))}
+	kept := idSet{x, maphash.MakeSeed(), make([]uint32, 2<<bits.Len32(x.count))}
+	for number := range x.count {
+		l := x.at(number)
+		if l.id.IsZero() {
+			continue
+		}
+		slot := kept.slotOf(l)
+		if *slot != 0 {
+			other := x.at(*slot - 1)
+			l.repeated = !x.isOutdated(other) && !l.freesKeyOf(other)
+			if l.repeated {
+				continue
+			}
+			other.repeated = true
+		}
+		*slot = number + 1
+	}
 	x.order = make([]sortKey, 0, x.count)
 	for number := range x.count {
-		if l := x.at(number); l.id.IsZero() || seen.add(number) {
+		switch l := x.at(number); {
+		case l.repeated:
+		case !x.isOutdated(l):
 			x.order = append(x.order, sortKey{l.place, number, l.stage})
+		case l.kind == dump.Job:
+			x.outdated = append(x.outdated, number)
 		}
 	}
 	slices.SortFunc(x.order, func(a, b sortKey) int {
@@ -87,17 +116,15 @@ type idSet struct {
 	slots []uint32 // 1 + the number of a location, or 0; the length is a power of two, and at least half stay free
 }
 
-// add reports whether a location is the first with its type and ID.
-func (s *idSet) add(number uint32) bool {
-	l := s.index.at(number)
+// slotOf returns the slot for the type and ID of a location.
+func (s *idSet) slotOf(l *location) *uint32 {
 	for i := maphash.Bytes(s.seed, l.id[:]); ; i++ {
 		slot := &s.slots[i&uint64(len(s.slots)-1)]
 		if *slot == 0 {
-			*slot = number + 1
-			return true
+			return slot
 		}
 		if other := s.index.at(*slot - 1); other.id == l.id && other.kind == l.kind {
-			return false
+			return slot
 		}
 	}
 }

@@ -46,12 +46,3 @@ func (s *sender) postponePauses() {
 		return s.refused[queue]
 	})
 }
-
-// noteRefusals is called with the reply to the batch that is under way.
-func (s *sender) noteRefusals() {
-	for i, r := range s.sent.records {
-		if s.sent.kind == dump.Job && s.result.Outcomes[i] == dump.Refused {
-			s.refused[r.queue] = true
-		}
-	}
-}

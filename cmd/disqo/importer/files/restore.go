@@ -64,6 +64,10 @@ func (r *Restorer) Run(ctx context.Context) (began bool, err error) {
 		b.WarnWithoutAOF(r.Stderr)
 	}
 	out.Done(nouns[dump.Job], 0) // the summary always begins with the jobs
+	for queue := range a.Outdated {
+		out.Skip(nouns[dump.Job], skipReasons[dump.KeyTaken], example(queue), 1)
+	}
+	a.PrepareLists(b.Now().UnixNano())
 	s := newSender(target.NewWriter(b), r.commandOptions(), out, a.Len())
 	if !r.DryRun {
 		err = s.hold(ctx, a.FullPauses())

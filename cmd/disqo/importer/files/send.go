@@ -7,6 +7,7 @@ import (
 	"github.com/disqo/disqo/cmd/disqo/importer/archive"
 	"github.com/disqo/disqo/cmd/disqo/importer/report"
 	"github.com/disqo/disqo/cmd/disqo/importer/target"
+	"github.com/disqo/disqo/server/dump"
 )
 
 // busyAgainTimeout replaces target.BusyTimeout after that has passed once, because the cause is probably still the same.
@@ -17,6 +18,7 @@ type recordWriter interface {
 	WriteRecords(ctx context.Context, options []string, lines []byte, n int, result *target.Imported) error
 	Send(ctx context.Context) error
 	Flush(ctx context.Context) error
+	MayBeOrdered(queue string) bool
 }
 
 // sender fills one batch while the broker imports the previous one.
@@ -30,8 +32,10 @@ type sender struct {
 	next, sent  batch
 	result      target.Imported // of sent, after a Flush
 	busyTimeout time.Duration
-	stuck       map[string]bool // queues that stayed busy; the rest of their records is left behind
-	refused     map[string]bool // queues that have refused a job
+	stuck       map[string]bool          // queues that stayed busy; the rest of their records is left behind
+	refused     map[string]bool          // queues that have refused a job
+	ordered     map[string]bool          // of these, the answers of MayBeOrdered
+	gaps        map[dump.Sequence]string // why the rest of a sequence is left behind
 
 	counted, total int64 // records
 	began          bool  // the broker may have imported something
@@ -40,7 +44,7 @@ type sender struct {
 func newSender(w recordWriter, options []string, out *report.Report, total int64) *sender {
 	return &sender{
 		writer: w, options: options, report: out, total: total, busyTimeout: target.BusyTimeout,
-		stuck: map[string]bool{}, refused: map[string]bool{},
+		stuck: map[string]bool{}, refused: map[string]bool{}, ordered: map[string]bool{}, gaps: map[dump.Sequence]string{},
 	}
 }
 
@@ -66,6 +70,7 @@ func (s *sender) advance(ctx context.Context) error {
 	}
 	s.next, s.sent = s.sent, s.next
 	s.leaveStuck()
+	s.holdBackFollowers()
 	s.postponePauses()
 	return s.send(ctx)
 }

@@ -22,6 +22,7 @@ type fakeBroker struct {
 	added []string
 }
 
+func (*fakeBroker) MayBeOrdered(string) bool    { return false }
 func (*fakeBroker) Send(context.Context) error  { return nil }
 func (*fakeBroker) Flush(context.Context) error { return nil }
 

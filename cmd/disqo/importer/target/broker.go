@@ -120,6 +120,16 @@ func (b *Broker) mentions(text string, command ...string) bool {
 	return err == nil && strings.Contains(fmt.Sprint(v), text)
 }
 
+// Now returns the time at the broker, or here if the user may not ask for it.
+func (b *Broker) Now() time.Time {
+	v, _ := b.Ask("TIME")
+	var seconds, microseconds int64
+	if _, err := fmt.Sscanf(fmt.Sprint(v), "[%d %d]", &seconds, &microseconds); err != nil {
+		return time.Now()
+	}
+	return time.Unix(seconds, microseconds*1000)
+}
+
 // HasNode reports whether id is a part of the id of a node in the broker's cluster.
 func (b *Broker) HasNode(id string) bool { return b.mentions(id, "HELLO") }
 

@@ -1,0 +1,24 @@
+package archive
+
+import "github.com/disqo/disqo/server/dump"
+
+// lacksTime reports whether a record lacks a time that version 0.5 did not export.
+func lacksTime(r *dump.Record) bool {
+	if r.Type == dump.Schedule {
+		return r.At == 0
+	}
+	return r.State == dump.Dead && r.KeepLeft == 0
+}
+
+// addTime completes the line of such a record from the time of its export. A schedule had made its runs until then.
+func addTime(line []byte, savedAt int64) ([]byte, error) {
+	var r dump.Record
+	if err := r.Parse(line); err != nil {
+		return nil, err
+	}
+	if r.Type == dump.Schedule {
+		return dump.AddNumber(line, "at", savedAt), nil
+	}
+	r.SetDeadLeft(savedAt)
+	return dump.AddNumber(line, "keep_ms", r.KeepLeft), nil
+}
