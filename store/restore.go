@@ -24,6 +24,11 @@ func (s *Shard) Presence(now int64, id *jobid.ID, mayUse func(queue string) bool
 	return s.layers.Presence(now, id, mayUse)
 }
 
+// ConfirmPresence checks the copies of a job that an import finds. See [protocol.Shard.ConfirmPresence].
+func (s *Shard) ConfirmPresence(now int64, id *jobid.ID, holders, sync uint16) Presence {
+	return s.layers.ConfirmPresence(now, id, holders, sync)
+}
+
 // HurryAck tells the holders of an acknowledged job now, so that its id is soon free.
 func (s *Shard) HurryAck(now int64, id *jobid.ID, fx *Effects) { s.layers.HurryAck(now, id, fx) }
 

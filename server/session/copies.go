@@ -184,6 +184,7 @@ func (a *pendingAdd) Step() bool {
 		}
 	case addFailed:
 		if taken := asTaken(a.err); taken != nil {
+			s.Logged.Add(s.Node.Shards.Logged()) // the copy here may have been counted
 			s.Out.Replace(&a.slot, func() { WriteIDStatus(&s.Reply, &taken.ID) })
 		} else {
 			a.fail(fault.Text(a.err))

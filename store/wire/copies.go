@@ -55,6 +55,9 @@ type Copy struct {
 	ForLeader  bool   // the receiver leads, and needs the job for a list
 	Reserve    bool   // only in ReplJob: the job continues accepted work, so a full node takes it too; version 0.4 ignores this
 
+	// Provisional says that the sender may recall the job; see Dropped. Only ReplJob has it, and version 0.5 ignores it.
+	Provisional bool
+
 	// WithoutBody says that the receiver probably holds the job. If not, it answers NeedBody.
 	WithoutBody bool
 
@@ -86,17 +89,22 @@ func (p *packet) copy() Copy {
 		ID: p.id, Job: *p.jobWithKind(), Counts: p.counts, Attributes: p.attributes, Key: p.text, KeyLeft: p.textLeft, Holders: p.holders,
 		Number: p.number, Leased: p.has(copyLeased), ForLeader: p.has(copyForLeader), WithoutBody: p.has(copyWithoutBody),
 		Failure: p.failure, Reserve: p.has(replJobReserve) && p.kind == KindReplJob,
+		Provisional: p.serial&replJobProvisional != 0 && p.kind == KindReplJob,
 	}
 }
 
 // ReplJob asks the receiver to hold a copy. The answer is GotJob, or Dropped if it has no space.
 type ReplJob struct{ Copy }
 
-const replJobReserve = 1 << 4
+const (
+	replJobReserve     = 1 << 4
+	replJobProvisional = 1 << 0 // in the serial, because the flags are used up
+)
 
 func (m *ReplJob) pack() (p packet) {
 	p = m.packAs(KindReplJob)
 	p.flags |= bit(m.Reserve, replJobReserve)
+	p.serial = bit(m.Provisional, replJobProvisional)
 	return p
 }
 
@@ -224,16 +232,28 @@ type Dropped struct {
 	Holders       nodeset.Set // the nodes that the sender has left the job to, if it had a copy
 	Asked         bool        // this answers a question, so a copy may still be on its way to the sender
 	AOFIncomplete bool        // the sender has lost jobs in a restart, and may have delivered this one before
+	Recall        bool        // its origin has given up adding the job, so a provisional copy goes too; version 0.5 keeps it
+	Cutoff        Cutoff      // of the recall
 }
 
 const (
+	droppedRecall        = 1 << 5
 	droppedAsked         = 1 << 6
 	droppedLogIncomplete = 1 << 7
 )
 
 func (m *Dropped) pack() packet {
-	flags := bit(m.Asked, droppedAsked) | bit(m.AOFIncomplete, droppedLogIncomplete)
-	return packet{kind: KindDropped, id: m.ID, holders: m.Holders, flags: flags}
+	flags := bit(m.Asked, droppedAsked) | bit(m.AOFIncomplete, droppedLogIncomplete) | bit(m.Recall, droppedRecall)
+	p := packet{kind: KindDropped, id: m.ID, holders: m.Holders, flags: flags}
+	p.setCutoff(m.Cutoff)
+	return p
+}
+
+func (p *packet) dropped() *Dropped {
+	return &Dropped{
+		ID: p.id, Holders: p.holders, Asked: p.has(droppedAsked), AOFIncomplete: p.has(droppedLogIncomplete),
+		Recall: p.has(droppedRecall), Cutoff: p.cutoff(),
+	}
 }
 
 // Surplus says that enough other nodes hold the job, so the receiver may drop its copy.

@@ -21,7 +21,7 @@ func (c Cutoff) Or(other Cutoff) Cutoff {
 	return max(c, other)
 }
 
-// hasCutoff is a flag of SETACK, DELJOB and MOVED. Alone it means BeforeImports, which therefore takes no bytes. The distance from
+// hasCutoff is a flag of SETACK, DELJOB, MOVED and DROPPED. Alone it means BeforeImports, which therefore takes no bytes. The distance from
 // that is in the number and the counts. Version 0.4 ignores all three.
 const hasCutoff = 1 << 3
 

@@ -109,7 +109,7 @@ func (p *packet) unpack(r *Reused) Message {
 		}
 		return &Holders{ID: p.id, Holders: p.holders}
 	case KindDropped:
-		return &Dropped{ID: p.id, Holders: p.holders, Asked: p.has(droppedAsked), AOFIncomplete: p.has(droppedLogIncomplete)}
+		return p.dropped()
 	case KindSurplus:
 		return &Surplus{ID: p.id, Holders: p.holders}
 	case KindMoved:
@@ -173,7 +173,7 @@ func (p *packet) unpack(r *Reused) Message {
 	case KindRules:
 		return &Rules{Name: p.name, Text: p.text, At: p.time}
 	case KindClaim:
-		return &Claim{ID: p.id, Round: p.serial, Queue: p.name, Key: p.text, Owner: p.otherID}
+		return &Claim{ID: p.id, Round: p.serial, Queue: p.name, Key: p.text, Owner: p.otherID, Reconfirm: uint16(p.amount)}
 	case KindClaimed:
 		return p.claimed()
 	case KindStop:

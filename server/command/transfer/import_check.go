@@ -37,8 +37,11 @@ func (c *importCall) checkIDs(jobs []*importItem) error {
 	}
 	for i := range probes {
 		probes[i] = queueing.OnlyLook
-		if first[i] == store.Absent && !c.dryRun {
+		if first[i].presence == store.Absent && !c.dryRun {
 			probes[i] = queueing.ForgetEnd
+		}
+		if first[i].presence == store.Present && !c.dryRun {
+			probes[i] = queueing.ConfirmPresence(first[i].holders)
 		}
 	}
 	c.q.Flush()
@@ -48,8 +51,10 @@ func (c *importCall) checkIDs(jobs []*importItem) error {
 	}
 	busy := map[string]bool{} // later jobs of these queues must not overtake
 	for i, it := range jobs {
-		switch found := second[i]; {
-		case found != first[i], found == store.Unsettled, found == store.Absent && busy[string(it.name)]:
+		found := second[i].presence
+		changed := found != first[i].presence || second[i].holders < first[i].holders
+		switch {
+		case changed, found == store.Unsettled, found == store.Absent && busy[string(it.name)]:
 			it.outcome, busy[string(it.name)] = dump.Busy, true
 		default:
 			it.outcome = presenceOutcomes[found]
@@ -58,8 +63,14 @@ func (c *importCall) checkIDs(jobs []*importItem) error {
 	return nil
 }
 
+// finding is what all nodes together have of a job.
+type finding struct {
+	presence store.Presence
+	holders  int // the nodes at which it is Present
+}
+
 // probe asks all nodes what they have of some jobs. Without FORCE, most nodes must answer.
-func (c *importCall) probe(jobs []*importItem, probes []queueing.Probe) ([]store.Presence, error) {
+func (c *importCall) probe(jobs []*importItem, probes []queueing.Probe) ([]finding, error) {
 	questions := make([]byte, 0, len(jobs)*importProbeSize)
 	for i, it := range jobs {
 		questions = append(append(questions, it.ID[:]...), byte(probes[i]))
@@ -71,7 +82,7 @@ func (c *importCall) probe(jobs []*importItem, probes []queueing.Probe) ([]store
 	if !c.q.Complete() && !c.force && 2*len(answers) <= c.s.Node.Peers.Size() {
 		return nil, c.q.Incomplete("half of the nodes or more are down, or older than 0.5: start or upgrade them, remove them with CLUSTER FORGET, or force the import")
 	}
-	found := make([]store.Presence, len(jobs))
+	found := make([]finding, len(jobs))
 	for _, a := range answers {
 		codes, _, err := fanout.ReadRecords[byte](a, 0, 0)
 		if err != nil || len(codes) != len(jobs) {
@@ -81,7 +92,10 @@ func (c *importCall) probe(jobs []*importItem, probes []queueing.Probe) ([]store
 			if int(code) >= len(presenceOutcomes) {
 				return nil, fanout.ErrBadRecords
 			}
-			found[i] = max(found[i], store.Presence(code))
+			found[i].presence = max(found[i].presence, store.Presence(code))
+			if store.Presence(code) == store.Present {
+				found[i].holders++
+			}
 		}
 	}
 	return found, nil

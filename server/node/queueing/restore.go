@@ -17,7 +17,14 @@ const (
 	HurryAck        // see store.Shard.HurryAck
 	ForceAck        // see store.Shard.ForceAck
 	ForgetEnd       // see store.Shard.ForgetEnd
+
+	confirmPresence Probe = 128 // plus the number of holders; version 0.5 only looks
 )
+
+// ConfirmPresence returns the probe for a job that so many nodes have called Present; see store.Shard.ConfirmPresence.
+func ConfirmPresence(holders int) Probe {
+	return confirmPresence + Probe(min(holders, int(confirmPresence)-1))
+}
 
 // probeBatch is how many jobs are looked for before the shard's lock is released for a moment.
 const probeBatch = 256
@@ -25,6 +32,7 @@ const probeBatch = 256
 // ProbeJobs returns what this node has of some jobs. There is a Probe for each. For mayUse, see store.Shard.Presence.
 func (qs *Queues) ProbeJobs(ids []jobid.ID, probes []Probe, mayUse func(queue string) bool, logged *shards.AOFPos) (found []store.Presence, err error) {
 	found = make([]store.Presence, len(ids))
+	sync := qs.ReachableSync()
 	for from, end := 0, 0; from < len(ids) && err == nil; from = end {
 		sh := qs.shards.ByHash(ids[from].Hash())
 		for end < min(len(ids), from+probeBatch) && qs.shards.ByHash(ids[end].Hash()) == sh {
@@ -40,6 +48,8 @@ func (qs *Queues) ProbeJobs(ids []jobid.ID, probes []Probe, mayUse func(queue st
 					s.ForceAck(now, &ids[i], fx)
 				case found[i] == store.Absent && probes[i] == ForgetEnd:
 					found[i] = s.ForgetEnd(&ids[i], fx)
+				case found[i] == store.Present && probes[i] >= confirmPresence:
+					found[i] = s.ConfirmPresence(now, &ids[i], uint16(probes[i]-confirmPresence), sync)
 				}
 			}
 		})

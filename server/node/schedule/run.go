@@ -30,21 +30,20 @@ var errRunTimeout = errors.New("the other nodes did not answer in time")
 
 // run is an attempt to add the job of a schedule. It implements store.Adder.
 type run struct {
-	s         *Scheduler
-	entry     *entry
-	stored    settings.Schedule // the schedule when the run began
-	at        int64             // the time of the run
-	upTo      int64             // the time of the last run that it stands for
-	deadline  int64             // by the node's clock
-	id        jobid.ID          // of its job
-	abandoned jobid.ID          // its first job, if that has timed out and was replaced
-	adder     store.Adder       // that of the job's spec, or nil
-	gone      bool              // its job did not wait any more at the deadline
+	s        *Scheduler
+	entry    *entry
+	stored   settings.Schedule // the schedule when the run began
+	at       int64             // the time of the run
+	upTo     int64             // the time of the last run that it stands for
+	deadline int64             // by the node's clock
+	id       jobid.ID          // of its job
+	adder    store.Adder       // that of the job's spec, or nil
+	gone     bool              // its job did not wait any more at the deadline
 
 	// These are under Scheduler.mu.
-	first jobid.ID // its first job, if that waits
-	ended bool
-	err   error
+	waiting jobid.ID // its job, if that waits
+	ended   bool
+	err     error
 }
 
 // Run finishes the runs that have ended, and starts some that are due. now is the node's time. If more runs are due, so is
@@ -116,15 +115,15 @@ func (r *run) start() {
 		if planted.Is(planted.EarlyRun) {
 			r.announce(true)
 		}
-		spec.SameLinks = r.abandoned == jobid.ID{} // the turn of this node depends on its links; see UnlinkedRank
+		spec.SameLinks = true // the turn of this node depends on its links; see UnlinkedRank
 		r.adder, spec.Adder = spec.Adder, r
 		r.id, waits, err = s.node.AddJob(spec)
 	}
 	if err != nil || !waits {
 		r.Added(err)
-	} else if r.abandoned == (jobid.ID{}) {
+	} else {
 		s.mu.Lock()
-		r.first = r.id
+		r.waiting = r.id
 		s.mu.Unlock()
 		r.cancelIfOvertaken()
 	}
@@ -134,7 +133,7 @@ func (r *run) start() {
 // second job if it is the schedule's own UNIQUE key, and the first job is done.
 func (r *run) cancelIfOvertaken() {
 	r.s.mu.Lock()
-	id := r.first
+	id := r.waiting
 	needless := id != jobid.ID{} && !r.ended && r.overtaken(r.entry.Ran)
 	r.s.mu.Unlock()
 	if needless && r.s.node.CancelClaim(id) {
@@ -182,22 +181,15 @@ func (s *Scheduler) timeOutRuns(now int64) {
 	}
 }
 
-// timeOut abandons the job of a run. The first job is replaced by a second one. After that, the run has failed.
+// timeOut abandons the job of a run. If another node has counted the run, its copy of the job stays.
 func (r *run) timeOut() {
 	ok, err := r.s.node.AbandonJob(r.id)
 	switch {
 	case err != nil:
 	case !ok && !r.gone: // Added is about to be called, unless the job was flushed
 		r.gone = true
-	case !ok, r.abandoned != jobid.ID{}:
-		r.Added(errRunTimeout)
 	default:
-		// A node with a copy of the deleted job may have counted the run. So add a job, whatever the others say.
-		if r.adder != nil {
-			r.adder.Added(errRunTimeout)
-		}
-		r.abandoned, r.adder = r.id, nil
-		r.start()
+		r.Added(errRunTimeout)
 	}
 }
 
@@ -225,9 +217,6 @@ func (r *run) finish() {
 	err := r.err
 	if taken := (*store.Taken)(nil); errors.As(err, &taken) {
 		err = nil
-		if taken.ID == r.abandoned { // a node does not know yet that this job is deleted
-			err = errRunTimeout
-		}
 	}
 	over := err == nil || errors.Is(err, store.ErrMaxLen) // MAXLEN asks for skipping runs
 	if over {

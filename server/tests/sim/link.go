@@ -184,9 +184,13 @@ func (l *link) arrive() {
 			l.stall()
 			return
 		}
+		kind := frameKind(l.wire[0].data)
 		b := l.takeBatch()
 		if !l.replaced() {
 			l.to.on(l.toBoot, b.onReceive)
+		}
+		if s.net.afterArrival != nil {
+			s.net.afterArrival(kind)
 		}
 	}
 }

@@ -35,6 +35,8 @@ type network struct {
 
 	traffic traffic
 
+	afterArrival func(wire.Kind) // called when a message has reached a node; may be nil
+
 	spareFrames  spares[[]byte]
 	spareBatches spares[*batch]
 	replyText    []byte // buffer of conn.receive

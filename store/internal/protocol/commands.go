@@ -29,8 +29,8 @@ func (s *Shard) Add(now int64, spec *model.Spec, fx *model.Effects) (waits bool,
 	return s.addPlain(now, spec, fx)
 }
 
-// GiveUp ends the wait of a producer for copies; its Adder is not told. The job is acknowledged, so that all holders
-// forget it. ok is false if the producer does not wait any more, or if enough nodes hold the job: then it is added.
+// GiveUp ends the wait of a producer for copies; its Adder is not told. The job is withdrawn; see also
+// recall.go. ok is false if the producer does not wait any more, or if enough nodes hold the job: then it is added.
 // Otherwise confirmed is the number of nodes that hold the job, and silent has those that were asked and did not answer.
 // The job of a model.Keeper stays, and its wait for a key goes on.
 func (s *Shard) GiveUp(now int64, id *jobid.ID, fx *model.Effects) (confirmed int, silent nodeset.Set, ok bool) {

@@ -61,17 +61,18 @@ func (s *Shard) startCopies(now int64, h uint32, j *table.Slot, spec *model.Spec
 	}
 	s.SetHolders(h, holders) // the others are pending
 	c.Schedule(now + copiesFirst)
-	s.sendCopy(now, h, others, fx)
-	if own.Len() >= int(c.Sync()) {
-		return true
-	}
-	if spec.Side == 0 {
+	ready = own.Len() >= int(c.Sync())
+	if !ready && spec.Side == 0 {
 		j.BecomeWaitRepl()
+		if len(spec.Unique) > 0 || spec.Restored != nil {
+			c.BecomeProvisional()
+		}
 	}
-	if spec.Adder != nil {
+	s.sendCopy(now, h, others, fx)
+	if !ready && spec.Adder != nil {
 		s.adders[h] = spec.Adder
 	}
-	return false
+	return ready
 }
 
 // pickNodes returns up to n nodes that can take over this node's copy of a job. It prefers zones in which the other
@@ -126,7 +127,13 @@ func (s *Shard) offerCopy(now int64, h uint32, to, likely nodeset.Set, fx *model
 	case table.CopyDelayed:
 		m.Job.DelayLeft = timeLeft(now, j.DelayEnd())
 	}
-	m.Leased, m.Reserve = j.MayBeLeased(), s.Copies(h).UsesReserve()
+	c := s.Copies(h)
+	m.Leased = j.MayBeLeased()
+	m.Reserve = c.UsesReserve()
+	if j.State() != table.StateWaitRepl { // the receivers rely on this node
+		c.BecomeFirm()
+	}
+	m.Provisional = c.IsProvisional()
 	if planted.Is(planted.EarlyCopy) {
 		m.Job.DelayLeft = 0
 	}

@@ -15,6 +15,7 @@
 // To follow a job, read:
 //
 //	copies.go, holding.go      other nodes get their copies
+//	recall.go, reconfirm.go    its producer gets an error, and repeats the command
 //	delivery.go                into the queue, and out to a consumer
 //	failures.go                back after a NACK or an expired lease, or dead
 //	policy.go                  the node's defaults for a failure and for the end of the TTL

@@ -184,6 +184,9 @@ func (s *Shard) takeJob(now int64, from uint16, m *wire.YourJob, fx *model.Effec
 	if h != 0 && s.Slot(h).State() == table.StateWaitRepl && s.IsExternal(h) {
 		return errNotNeeded
 	}
+	if h != 0 {
+		s.makeFirm(h)
+	}
 	if h == 0 {
 		if acked, err := s.ackedBefore(now, from, &m.Copy, fx); acked {
 			return err

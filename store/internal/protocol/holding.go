@@ -73,6 +73,9 @@ func (s *Shard) takeCopy(now int64, from uint16, m *wire.Copy, fx *model.Effects
 		if j := s.Slot(h); m.Job.Retry == 0 && j.IsActive() { // the sender may let this node queue it (ENQUEUE)
 			s.Reschedule(h, func() { s.BecomeMoved(now, h) })
 		}
+		if m.Provisional {
+			s.Copies(h).BecomeProvisional()
+		}
 		s.JournalJob(h, fx)
 		s.markIfOwnerGone(now, h)
 	} else {
@@ -84,6 +87,9 @@ func (s *Shard) takeCopy(now int64, from uint16, m *wire.Copy, fx *model.Effects
 		if s.IsExternal(h) { // it will forget the job, but must hear about it until then
 			s.send(nodeset.Of(from), &wire.Dropped{ID: m.ID, Asked: true}, fx)
 			return nil
+		}
+		if !m.Provisional || m.Job.Imported { // another import may use the same id
+			s.makeFirm(h)
 		}
 		if j := s.Slot(h); j.State() == table.StateQueued && j.Retry() > 0 { // the sender may not know, and have it in its queue too
 			s.sendQueued(h, nodeset.Of(from), false, fx)

@@ -26,7 +26,8 @@ import (
 // may pass from the node that got it to a holder, which tells the others and then forgets the job. So if such a report may be
 // on its way (unique.RecentEnds), a node asks three times: each time it can be missed only on one of these ways.
 
-// Taken is the error of Add for a job whose key belongs to another job.
+// Taken is the error of Add for a job whose key belongs to another job. That job has its copies (reconfirm.go), and its origin cannot
+// withdraw it any more (recall.go).
 type Taken struct{ ID jobid.ID }
 
 func (*Taken) Error() string { return "store: another job has the key" }
@@ -52,6 +53,14 @@ type claim struct {
 	due     int64    // when to ask again, in milliseconds
 	next    []*claim // claims of this node for the same key, which wait for this one
 	before  int      // how many of these came before the answers
+
+	copies   map[jobid.ID]copyCount // of the jobs that the answers of this round have counted
+	giveUpAt int64                  // when the wait for the copies of owner ends; 0: it has not begun
+}
+
+// question returns the message of the present round.
+func (c *claim) question() *wire.Claim {
+	return &wire.Claim{ID: c.spec.ID, Round: c.round, Queue: c.spec.Queue, Key: c.name.Text, Owner: c.owner}
 }
 
 // cost returns what Used counts for a claim.
@@ -125,8 +134,10 @@ func (s *Shard) addUnique(now int64, spec *model.Spec, fx *model.Effects) (waits
 	if alone && s.claims.first[name] == nil {
 		known := s.keyState(now, name, jobid.ID{})
 		switch id, taken := known.Owner(); {
-		case taken && !s.MayBeDone(now, nodeset.Set{}):
-			return false, &Taken{id}
+		case taken && !s.MayBeDone(now, nodeset.Set{}) && spec.Sync <= 1:
+			if s.holdingOf(&id).HasCopy || !s.Lives(&id) {
+				return false, s.promise(id)
+			}
 		case !taken && !known.Busy:
 			return s.addClaimed(now, spec, name, fx)
 		}
@@ -188,6 +199,7 @@ func (s *Shard) claimKey(now int64, c *claim, fx *model.Effects) {
 	if s.deleted(&c.owner) {
 		c.answers.NoteFreed(c.owner)
 	}
+	clear(c.copies)
 	s.askClaim(now, c, fx)
 }
 
@@ -195,7 +207,7 @@ func (s *Shard) claimKey(now int64, c *claim, fx *model.Effects) {
 func (s *Shard) askClaim(now int64, c *claim, fx *model.Effects) {
 	c.waiting = c.waiting.And(s.View().Responsive())
 	if !c.waiting.Empty() {
-		s.send(c.waiting, &wire.Claim{ID: c.spec.ID, Round: c.round, Queue: c.spec.Queue, Key: c.name.Text, Owner: c.owner}, fx)
+		s.send(c.waiting, c.question(), fx)
 		s.wakeClaim(c, now+claimAgain)
 		return
 	}
@@ -218,12 +230,16 @@ func (s *Shard) askClaim(now int64, c *claim, fx *model.Effects) {
 			c.owner, c.sure = id, 0
 		}
 		quiet := c.answers.Quiet && now-c.began < unique.RecentEnd/2
-		c.sure++
+		c.sure = min(c.sure+1, claimSure)
 		if c.sure < claimSure && !quiet {
 			s.claimKey(now, c, fx)
 			return
 		}
-		s.endClaim(now, c, &Taken{id}, fx)
+		if !s.ownerHasCopies(c, &c.spec) {
+			s.awaitOwnersCopies(now, c, fx)
+			return
+		}
+		s.endClaim(now, c, s.promise(id), fx)
 	case c.spec.SameLinks && !c.linked.In(c.told):
 		s.endClaim(now, c, ErrLinkLost, fx)
 	default:
@@ -264,11 +280,14 @@ func (s *Shard) dropClaim(now int64, c *claim, fx *model.Effects) {
 }
 
 // endClaim tells the producer how its claim ended. If another job has the key, that is also the answer for those that
-// waited for this claim before it asked. For later ones it may be too old.
+// waited for this claim before it asked, unless they need more copies. For later ones it may be too old.
 func (s *Shard) endClaim(now int64, c *claim, err error, fx *model.Effects) {
 	ended := []*claim{c}
 	if _, taken := err.(*Taken); taken {
-		ended, c.next = append(ended, c.next[:c.before]...), c.next[c.before:]
+		for ; c.before > 0 && s.ownerHasCopies(c, &c.next[0].spec); c.before-- {
+			ended = append(ended, c.next[0])
+			c.next = c.next[1:]
+		}
 	}
 	for _, c := range ended {
 		if s.claims.byID[c.spec.ID] != nil && c.spec.Adder != nil {
@@ -333,8 +352,13 @@ func (s *Shard) mayBeAcked(id jobid.ID) bool {
 
 // onClaim is called when another node asks about a key.
 //
-// Invariant: of two claims for a key that overlap, at most one gets "free": the other one is told "busy" or is postponed.
+// Invariant: of two claims for a key that overlap, at most one gets "free": the other one is told "busy" or is postponed. A copy
+// is counted only when the AOF has it.
 func (s *Shard) onClaim(now int64, from uint16, m *wire.Claim, fx *model.Effects) {
+	if m.Reconfirm > 0 {
+		s.reconfirmForPeer(now, &m.Owner, m.Reconfirm)
+		return
+	}
 	name, answer := unique.Name{Queue: string(m.Queue), Text: m.Key}, &wire.Claimed{ID: m.ID, Round: m.Round}
 	s.freeDetachedKey(now, name, fx)
 	known, own := s.keyState(now, name, m.ID), s.claims.first[name]
@@ -356,7 +380,16 @@ func (s *Shard) onClaim(now int64, from uint16, m *wire.Claim, fx *model.Effects
 	if !answer.Busy && own != nil && own.stage == claimAsks {
 		s.postponeClaim(now, own)
 	}
-	s.send(nodeset.Of(from), answer, fx)
+	counted := wire.CountedJob(m.Owner, answer.Owner)
+	if !counted.IsZero() {
+		answer.Holding = s.holdingOf(&counted)
+	}
+	if answer.HasCopy {
+		s.makeFirm(s.Handle(&counted))
+		s.sendAfterAOF(nodeset.Of(from), answer, fx)
+	} else {
+		s.send(nodeset.Of(from), answer, fx)
+	}
 }
 
 // goesBefore reports whether a claim of this node, which may be nil, gets the key before that of another node.
@@ -388,6 +421,7 @@ func (s *Shard) onClaimed(now int64, from uint16, m *wire.Claimed, fx *model.Eff
 		c.answers.NoteFreed(m.Ended)
 	}
 	c.answers.Quiet, c.answers.Busy, c.answers.More = c.answers.Quiet && m.Quiet, c.answers.Busy || m.Busy, c.answers.More || m.More
+	c.countCopy(from, m)
 	c.told, c.waiting = c.told.With(from), c.waiting.Without(from)
 	if c.waiting.Empty() {
 		s.askClaim(now, c, fx)

@@ -44,6 +44,7 @@ func (s *Shard) wasPushed(id *jobid.ID, earlier Attempt) (pushed, sure bool) {
 // may also refuse with ErrInDoubt. It changes specs.
 func (s *Shard) PushOnce(now int64, specs []model.Spec, existing bool, earlier Attempt, fx *model.Effects) (length, waiting int, err error) {
 	name, adder, count := specs[0].Queue, specs[0].Adder, len(specs)
+	sync := specs[0].Sync
 	var pushed []jobid.ID
 	specs = slices.DeleteFunc(specs, func(spec model.Spec) bool {
 		was, sure := s.wasPushed(&spec.ID, earlier)
@@ -65,14 +66,19 @@ func (s *Shard) PushOnce(now int64, specs []model.Spec, existing bool, earlier A
 	if err != nil || len(pushed) == 0 {
 		return length, waiting, err
 	}
-	return max(length, s.Len(name), count), waiting + s.joinAdders(pushed, adder), nil
+	return max(length, s.Len(name), count), waiting + s.awaitPushed(now, pushed, sync, adder), nil
 }
 
-// joinAdders lets a second producer wait for those of some elements that still wait for copies, and returns their number.
-func (s *Shard) joinAdders(ids []jobid.ID, second model.Adder) (waiting int) {
+// awaitPushed lets a second producer wait for the copies of elements that an earlier attempt has added. It returns for how many it waits.
+func (s *Shard) awaitPushed(now int64, ids []jobid.ID, sync uint16, second model.Adder) (waiting int) {
 	for i := range ids {
-		if h := s.Handle(&ids[i]); s.adders[h] != nil && second != nil {
+		if second == nil || !s.Lives(&ids[i]) {
+			continue
+		}
+		if h := s.Handle(&ids[i]); s.adders[h] != nil {
 			s.adders[h] = twoAdders{s.adders[h], second}
+			waiting++
+		} else if s.reconfirm(now, h, sync, second) {
 			waiting++
 		}
 	}

@@ -36,7 +36,7 @@ func TestRepeatedPush(t *testing.T) {
 		err             error
 	}{
 		"without its copy": {between: func(*storetest.Node, jobid.ID) {}, length: 1, waiting: 1},
-		"queued":           {between: func(n *storetest.Node, _ jobid.ID) { n.Mesh.Pass(10) }, length: 1},
+		"queued":           {between: func(n *storetest.Node, _ jobid.ID) { n.Mesh.Pass(10) }, length: 1, waiting: 1},
 		"finished":         {between: finish},
 		"deleted": {err: protocol.ErrInDoubt, between: func(n *storetest.Node, _ jobid.ID) {
 			n.Apply(func(s *protocol.Shard) { s.Remove(n.Mesh.Now, storetest.ListName, model.Left, 0, 1, &n.Fx) })

@@ -412,6 +412,9 @@ func (s *Shard) onDropped(now int64, from uint16, m *wire.Dropped, fx *model.Eff
 		s.repair.noteDropped(from, &m.ID)
 		return
 	}
+	if m.Recall && s.obeyRecall(now, from, h, m, fx) {
+		return
+	}
 	s.onHolders(now, from, &m.ID, m.Holders, fx)
 	if !s.InUse(h) {
 		return
@@ -421,6 +424,7 @@ func (s *Shard) onDropped(now int64, from uint16, m *wire.Dropped, fx *model.Eff
 		return
 	}
 	if m.Holders.Has(nodeset.Self) {
+		s.makeFirm(h)
 		s.inheritUnqueued(h, m.Holders, fx)
 	}
 	c := s.Copies(h)
@@ -441,7 +445,9 @@ func (s *Shard) onDropped(now int64, from uint16, m *wire.Dropped, fx *model.Eff
 	}
 	// The sender may have returned an adopted lease to a holder that is gone by now, without this node hearing of it.
 	mayBeOwnerless := s.Slot(h).MayBeLeased() && !s.Others(h).And(s.View().Gone).Empty()
-	if m.Asked || mayBeOwnerless {
+	if m.Recall {
+		s.markOwnerless(now, h)
+	} else if m.Asked || mayBeOwnerless {
 		s.notAt(now, h, from)
 	} else {
 		s.suspectSilentHolder(now, h, from)

@@ -20,18 +20,27 @@ func (s *Shard) quorum() int {
 	return s.Limits().Voters()/2 + 1
 }
 
+// reachableSync returns what is left of a default SYNC with the nodes that respond. A congested link is no reason to promise less, and
+// neither are the links that a stopping node closes.
+func (s *Shard) reachableSync(sync uint16) uint16 {
+	v := s.View()
+	if v.Ending || v.Minority {
+		return sync
+	}
+	return min(sync, uint16(max(1+v.Responsive().And(v.Reachable).Len(), s.quorum())))
+}
+
 // lowerSync adapts a default SYNC to the nodes that respond, and reports whether it has changed. The caller must then check the copies.
-// A congested link is no reason to promise less, and neither are the links that a stopping node closes.
 func (s *Shard) lowerSync(h uint32) bool {
-	c, v := s.Copies(h), s.View()
-	if !c.Is(table.FlagDefaultSync) || !s.awaited(h) || v.Ending || v.Minority {
+	c := s.Copies(h)
+	if !c.Is(table.FlagDefaultSync) || !s.awaited(h) {
 		return false
 	}
-	sync := max(1+v.Responsive().And(v.Reachable).Len(), s.quorum())
-	if sync >= int(c.Sync()) {
+	sync := s.reachableSync(c.Sync())
+	if sync == c.Sync() {
 		return false
 	}
-	c.RequireCopies(uint16(sync))
+	c.RequireCopies(sync)
 	if s.Observer() != nil {
 		s.Observer().LowersSync(*s.Slot(h).ID(), c.Sync())
 	}
@@ -63,10 +72,16 @@ func (s *Shard) endHopelessWait(now int64, h uint32, fx *model.Effects) (over bo
 }
 
 // withdrawUnlessKept is called for a job in WaitRepl whose producer gets an error. A job that replaces another one stays, or both would be
-// lost. It enters its queue with the copies that it has. If this node is not to hold it, it goes on waiting for nodes that do.
+// lost. So does one whose copy here is firm. It enters its queue with the copies that it has. If this node is not to hold it, it goes on
+// waiting for nodes that do.
 func (s *Shard) withdrawUnlessKept(now int64, h uint32, adder model.Adder, fx *model.Effects) (withdrawn bool) {
 	c := s.Copies(h)
-	if !keeps(adder) && !c.Is(table.FlagUnattended) {
+	replaces := keeps(adder) || c.Is(table.FlagUnattended)
+	if !replaces && c.IsProvisional() {
+		s.drop(now, h, fx) // which recalls it
+		return true
+	}
+	if !replaces && !s.isFindable(h) {
 		s.discard(now, h, fx)
 		return true
 	}

@@ -79,8 +79,8 @@ func (s *Shard) drop(now int64, h uint32, fx *model.Effects) {
 	s.notifyAdder(h, model.ErrRemoved, fx)
 	j := s.Slot(h)
 	if j.State() == table.StateWaitRepl {
-		s.FreeKey(j.ID(), fx)
 		s.withdraw(h, fx)
+		s.FreeKey(j.ID(), fx)
 	}
 	if q := s.JobQueue(j); q.HasExpiry() && q.Total() == 1 && s.RoleFor(q) == model.Leader {
 		s.changeExpiry(now, q, 0, fx) // followers may still have jobs of the list, and must not keep its time
@@ -96,11 +96,6 @@ func (s *Shard) drop(now int64, h uint32, fx *model.Effects) {
 		s.noteSafe(j.ID(), fx)
 	}
 	s.RemoveJob(h, fx)
-}
-
-// withdraw tells the other holders to forget a job whose producer got no id.
-func (s *Shard) withdraw(h uint32, fx *model.Effects) {
-	s.sendAfterAOF(s.Others(h), &wire.DelJob{ID: *s.Slot(h).ID(), Deleted: true, FreeKey: true, Cutoff: s.CutoffOf(h)}, fx)
 }
 
 // send sends a message to some nodes, but never to this one.

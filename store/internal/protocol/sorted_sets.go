@@ -49,7 +49,7 @@ func (s *Shard) AddMembers(now int64, spec *model.Spec, members []Member, how Sc
 	for i := 0; i < len(members) && err == nil; i++ {
 		done := false
 		if members[i].NewID.MayBeSeeded() {
-			done, err = s.findAttempt(&members[i], spec.Adder, how, earlier, &r)
+			done, err = s.findAttempt(now, spec, &members[i], how, earlier, &r)
 		}
 		if !done && err == nil {
 			err = s.addMember(now, q, spec, &members[i], how, &r, fx)
@@ -112,7 +112,9 @@ func (s *Shard) addMember(now int64, q *queues.Queue, spec *model.Spec, m *Membe
 		tooLow, tooHigh := how.OnlyHigher && r.Score <= was, how.OnlyLower && r.Score >= was
 		spec.ID, r.Skipped = m.ChangedID, how.OnlyNew || tooLow || tooHigh
 		if r.Skipped || r.Score == was {
-			r.Waiting += s.joinAdders([]jobid.ID{*s.Slot(old).ID()}, spec.Adder) // the reply says that the member is there
+			if s.mayLackCopies(old, spec.Sync) { // the reply says that the member is there
+				r.Waiting += s.awaitPushed(now, []jobid.ID{*s.Slot(old).ID()}, spec.Sync, spec.Adder)
+			}
 			return nil
 		}
 		s.CreateAfter(s.Slot(old).Created()) // an earlier leader may have had a clock that is ahead
@@ -146,7 +148,7 @@ func (s *Shard) addMember(now int64, q *queues.Queue, spec *model.Spec, m *Membe
 }
 
 // findAttempt reports whether another attempt at the command has given a member its score, and adds that to the result.
-func (s *Shard) findAttempt(m *Member, adder model.Adder, how Scoring, earlier Attempt, r *Scored) (found bool, err error) {
+func (s *Shard) findAttempt(now int64, spec *model.Spec, m *Member, how Scoring, earlier Attempt, r *Scored) (found bool, err error) {
 	id, count := m.NewID, &r.Added
 	found, sure := s.wasPushed(&id, earlier)
 	if !found && sure {
@@ -162,7 +164,7 @@ func (s *Shard) findAttempt(m *Member, adder model.Adder, how Scoring, earlier A
 		r.Score, _ = s.ScoreOf(s.Handle(&id))
 	}
 	*count++
-	r.Waiting += s.joinAdders([]jobid.ID{id}, adder)
+	r.Waiting += s.awaitPushed(now, []jobid.ID{id}, spec.Sync, spec.Adder)
 	return true, nil
 }
 

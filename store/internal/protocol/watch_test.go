@@ -11,7 +11,6 @@ import (
 	"github.com/disqo/disqo/store/internal/table"
 	"github.com/disqo/disqo/store/jobid"
 	"github.com/disqo/disqo/store/model"
-	"github.com/disqo/disqo/store/unique"
 	"github.com/disqo/disqo/store/wire"
 )
 
@@ -200,23 +199,13 @@ func TestOnlyAcknowledgedJobsAreDone(t *testing.T) {
 // A job ends before its producer has an answer. No node that has got a copy says that it is done.
 func TestWithdrawnJobsAreNotDone(t *testing.T) {
 	t.Parallel()
-	for name, withdraw := range map[string]func(s *protocol.Shard, now int64, id *jobid.ID, fx *model.Effects){
-		"timeout":  func(s *protocol.Shard, now int64, id *jobid.ID, fx *model.Effects) { s.GiveUp(now, id, fx) },
-		"DELJOB":   func(s *protocol.Shard, now int64, id *jobid.ID, fx *model.Effects) { s.Delete(now, id, fx) },
-		"FLUSHALL": func(s *protocol.Shard, now int64, _ *jobid.ID, fx *model.Effects) { s.Flush(now, 0, 65535, fx) },
-		"refused": func(s *protocol.Shard, now int64, id *jobid.ID, fx *model.Effects) {
-			require.NoError(t, s.Receive(now, 2, wire.Wrap(&wire.Dropped{ID: *id}), fx))
-		},
-	} {
+	for name, withdraw := range withdrawals {
 		t.Run(name, func(t *testing.T) {
 			m := storetest.NewMesh(t, 3)
 			a, b := m.Nodes[0], m.Nodes[1]
 			m.Partition([]int{0, 1}, []int{2})
 			sp := m.Spec("q", "b", 3, 3, 50)
 			id, _ := a.Add(sp)
-			a.Apply(func(s *protocol.Shard) {
-				s.SetKey(&id, unique.Name{Queue: "q", Text: "key"}, m.Now, m.Now+60_000, &a.Fx)
-			})
 			m.Pass(5)
 			require.Equal(t, wire.Lives, watchAt(b, id))
 			m.Pass(5)
@@ -224,7 +213,6 @@ func TestWithdrawnJobsAreNotDone(t *testing.T) {
 			m.Pass(10)
 			require.Len(t, b.Ended, 1)
 			require.Equal(t, wire.Gone, b.Ended[0].Outcome)
-			require.Zero(t, a.S.Keys().Len(), "the producer may add the job again")
 		})
 	}
 }

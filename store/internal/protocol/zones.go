@@ -22,8 +22,11 @@ func (s *Shard) answering() nodeset.Set {
 }
 
 // enough reports whether n nodes have confirmed their copy of a job, in as many zones as possible now.
-func (s *Shard) enough(h uint32, n uint16) bool {
-	confirmed, zones := s.Confirmed(h), s.View().Zones
+func (s *Shard) enough(h uint32, n uint16) bool { return s.areEnough(s.Confirmed(h), n) }
+
+// areEnough is enough for the nodes that have confirmed a job.
+func (s *Shard) areEnough(confirmed nodeset.Set, n uint16) bool {
+	zones := s.View().Zones
 	return confirmed.Len() >= int(n) && (len(zones) == 0 || zones.Missing(confirmed, int(n), s.answering()) == 0)
 }
 

@@ -40,13 +40,26 @@ func (c *Copies) CountTry() { c.tries = min(c.tries+1, triesCounted) }
 func (c *Copies) LimitTries(n uint8) { c.tries = min(c.tries, n) }
 
 // Sync returns the number of copies that the producer waits for.
-func (c *Copies) Sync() uint16 { return c.sync &^ syncReserve }
+func (c *Copies) Sync() uint16 { return c.sync & syncCount }
 
 // RequireCopies sets Sync.
-func (c *Copies) RequireCopies(n uint16) { c.sync = c.sync&syncReserve | min(n, syncReserve-1) }
+func (c *Copies) RequireCopies(n uint16) { c.sync = c.sync&^syncCount | min(n, syncCount) }
 
-// syncReserve is the bit of Copies.sync that stores UsesReserve. No cluster has so many nodes, and Flags has no bit left.
-const syncReserve = 1 << 15
+// The bits of Copies.sync. No cluster has so many nodes that the count needs all, and Flags has no bit left.
+const (
+	syncCount       = 1<<14 - 1
+	syncProvisional = 1 << 14
+	syncReserve     = 1 << 15
+)
+
+// BecomeProvisional lets the origin of a new job recall this copy; see protocol/recall.go.
+func (c *Copies) BecomeProvisional() { c.sync |= syncProvisional }
+
+// BecomeFirm undoes BecomeProvisional.
+func (c *Copies) BecomeFirm() { c.sync &^= syncProvisional }
+
+// IsProvisional reports whether BecomeProvisional applies.
+func (c *Copies) IsProvisional() bool { return c.sync&syncProvisional != 0 }
 
 // UseReserve lets full nodes hold the copies of a new job, until EndSpreading.
 func (c *Copies) UseReserve() { c.sync |= syncReserve }

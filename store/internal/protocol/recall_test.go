@@ -1,0 +1,119 @@
+package protocol_test
+
+import (
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/disqo/disqo/store/internal/protocol"
+	"github.com/disqo/disqo/store/internal/storetest"
+	"github.com/disqo/disqo/store/jobid"
+	"github.com/disqo/disqo/store/model"
+	"github.com/disqo/disqo/store/wire"
+)
+
+// withdrawals has the ways in which node 0 of three gives up a job that waits for the copy at node 2.
+var withdrawals = map[string]func(s *protocol.Shard, now int64, id *jobid.ID, fx *model.Effects){
+	"timeout":  func(s *protocol.Shard, now int64, id *jobid.ID, fx *model.Effects) { s.GiveUp(now, id, fx) },
+	"DELJOB":   func(s *protocol.Shard, now int64, id *jobid.ID, fx *model.Effects) { s.Delete(now, id, fx) },
+	"FLUSHALL": func(s *protocol.Shard, now int64, _ *jobid.ID, fx *model.Effects) { s.Flush(now, 0, 65535, fx) },
+	"refused": func(s *protocol.Shard, now int64, id *jobid.ID, fx *model.Effects) {
+		_ = s.Receive(now, 2, wire.Wrap(&wire.Dropped{ID: *id}), fx) // only a copy can be refused
+	},
+}
+
+// addHalf lets node 0 add a job with a key, and cuts it off from some nodes before their copies arrive.
+func addHalf(m *storetest.Mesh, repl int, missed ...int) jobid.ID {
+	sp := m.Unique("key", repl, 60)
+	sp.Retry = 300
+	m.Nodes[0].AddUnique(sp)
+	for !m.Nodes[0].S.Lives(&sp.ID) {
+		m.Pass(1)
+	}
+	m.Partition([]int{0}, missed)
+	m.Pass(5)
+	return sp.ID
+}
+
+func TestRecallLeavesNothing(t *testing.T) {
+	t.Parallel()
+	for name, withdraw := range withdrawals {
+		t.Run(name, func(t *testing.T) {
+			m := storetest.NewMesh(t, 3)
+			id := addHalf(m, 3, 2)
+			origin := m.Nodes[0]
+			require.Equal(t, 2, m.JobCount())
+			origin.Apply(func(s *protocol.Shard) { withdraw(s, m.Now, &id, &origin.Fx) })
+			m.Pass(10)
+			require.Zero(t, m.JobCount())
+			for _, n := range m.Nodes {
+				require.Zero(t, n.S.Keys().Len(), "the producer may add the job again")
+			}
+		})
+	}
+}
+
+func TestRecallSparesAConfirmedJob(t *testing.T) {
+	t.Parallel()
+	for name, withdraw := range withdrawals {
+		for _, then := range []string{"running", "restarted"} {
+			t.Run(name+","+then, func(t *testing.T) {
+				m := storetest.NewMesh(t, 3)
+				id := addHalf(m, 3, 2)
+				origin := m.Nodes[0]
+				origin.Silent = true
+				m.Fail(0)
+				answer := m.Nodes[2].AddUnique(m.Unique("key", 2, 60))
+				m.Pass(50)
+				require.Equal(t, id, answer())
+				for _, n := range m.Nodes[1:] {
+					require.True(t, n.S.Lives(&id), "node %d has no copy", n.Num)
+					if then == "restarted" {
+						storetest.RestartFromLog(n, protocol.Trust{Complete: true}, storetest.LogSnapshot(n)...)
+					}
+				}
+				m.Heal()
+				origin.Apply(func(s *protocol.Shard) { withdraw(s, m.Now, &id, &origin.Fx) })
+				m.Connect(0)
+				m.Run(3000)
+				require.Equal(t, 1, m.CountInState(id, "queued"), m.States(id))
+			})
+		}
+	}
+}
+
+func TestRepeatedAddFailsWithoutCopies(t *testing.T) {
+	t.Parallel()
+	m := storetest.NewMesh(t, 3)
+	id := addHalf(m, 3, 2)
+	m.Fail(0)
+	demanding := m.Unique("key", 3, 60)
+	m.Nodes[1].AddUnique(demanding)
+	modest := m.Nodes[1].AddUnique(m.Unique("key", 2, 60))
+	m.Pass(6000)
+	require.Equal(t, model.ErrTooFewNodes, m.Nodes[1].Added[demanding.ID])
+	require.Equal(t, id, modest())
+}
+
+// The first leader has reached only the node that leads next.
+func TestRepeatedPushGetsItsCopies(t *testing.T) {
+	t.Parallel()
+	m := storetest.NewMesh(t, 3)
+	m.Pass(10)
+	first := protocol.Attempt{At: m.Now}
+	id, _, err := pushSeeded(m.Nodes[0], 300, protocol.Attempt{})
+	require.NoError(t, err)
+	m.Pass(5)
+	m.Fail(0)
+	holder := m.Nodes[1]
+	other := m.Nodes[2]
+	if other.S.Lives(&id) {
+		holder, other = other, holder
+	}
+	_, waiting, err := pushSeeded(holder, 300, first)
+	require.NoError(t, err)
+	require.Equal(t, 1, waiting)
+	m.Pass(10)
+	require.Equal(t, map[jobid.ID]error{id: nil}, holder.Added)
+	require.True(t, other.S.Lives(&id))
+}

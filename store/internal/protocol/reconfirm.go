@@ -1,0 +1,166 @@
+package protocol
+
+import (
+	"github.com/disqo/disqo/store/internal/table"
+	"github.com/disqo/disqo/store/jobid"
+	"github.com/disqo/disqo/store/model"
+	"github.com/disqo/disqo/store/nodeset"
+	"github.com/disqo/disqo/store/wire"
+)
+
+// A repeated ADDJOB, push or import finds the job of an earlier attempt, whose origin may have failed before it made all copies. The
+// reply promises as many copies as that of a first attempt would, up to the job's REPLICATE. If fewer nodes are known to have the job,
+// a holder reconfirms it: it goes on where the origin has stopped.
+
+// reconfirmWait is how long a claim waits for the copies of the job that has its key, in milliseconds.
+const reconfirmWait = 5000
+
+// pollingAdder stands for a producer that asks again instead of being told.
+type pollingAdder struct{}
+
+// Added implements model.Adder.
+func (pollingAdder) Added(error) {}
+
+// reconfirm lets a producer wait until sync nodes have confirmed a live job anew. It returns false if the job needs no second copy.
+func (s *Shard) reconfirm(now int64, h uint32, sync uint16, adder model.Adder) (waits bool) {
+	sync = min(sync, s.Slot(h).Repl())
+	if sync < 2 {
+		return false
+	}
+	c := s.AddCopies(h)
+	s.adders[h] = adder
+	s.doubtConfirmed(h, s.Others(h))
+	s.Reschedule(h, func() {
+		c.Unmark(table.FlagUnattended | table.FlagDraining)
+		c.Mark(table.FlagDefaultSync)
+		c.RequireCopies(sync)
+		c.StartRepair(now)
+	})
+	// The origin may have recalled the job unheard. With a new copy, it would pass for the owner until the next audit.
+	if c.Location() == table.LocationUnknown && s.Others(h).In(s.View().Available()) {
+		s.markOwnerless(now, h)
+	}
+	return true
+}
+
+// mayLackCopies reports whether a job has fewer than sync copies, or a holder that may have failed before it made them.
+func (s *Shard) mayLackCopies(h uint32, sync uint16) bool {
+	confirmed := s.Confirmed(h)
+	tooFew := confirmed.Len() < int(min(sync, s.Slot(h).Repl()))
+	return s.awaited(h) || tooFew || !confirmed.Without(nodeset.Self).In(s.View().Responsive())
+}
+
+// reconfirmForPeer is reconfirm for a node that counts the copies itself.
+func (s *Shard) reconfirmForPeer(now int64, id *jobid.ID, sync uint16) {
+	if h := s.Handle(id); s.Lives(id) && !s.awaited(h) {
+		s.reconfirm(now, h, sync, pollingAdder{})
+	}
+}
+
+// holdingOf returns what a claim may count of a job at this node. The copy must become firm before a producer relies on it.
+func (s *Shard) holdingOf(id *jobid.ID) wire.Holding {
+	if !s.Lives(id) {
+		key := s.Keys().Of(*id)
+		return wire.Holding{Unfinished: key == nil || !key.Ended}
+	}
+	h := s.Handle(id)
+	holding := wire.Holding{Unfinished: true, Repl: s.Slot(h).Repl()}
+	awaitsOrigin := s.HandedOver(h) && s.Copies(h).IsProvisional() && s.Copies(h).Handovers() == 0 // only ENQUEUE lets it run
+	holding.HasCopy = s.Slot(h).State() != table.StateWaitRepl && !awaitsOrigin
+	return holding
+}
+
+// copyCount is what the answers of one round of a claim say about the copies of a job.
+type copyCount struct {
+	holders nodeset.Set
+	repl    uint16 // 0: the nodes have only its key
+	settled bool   // the job has ended, or a node that cannot count copies has it
+}
+
+// add counts what a node has of the job.
+func (count *copyCount) add(node uint16, holding wire.Holding) {
+	if holding.HasCopy {
+		count.holders = count.holders.With(node)
+	}
+	count.repl = max(count.repl, holding.Repl)
+	count.settled = count.settled || !holding.Unfinished
+}
+
+// countCopy notes the answer of another node.
+func (c *claim) countCopy(from uint16, m *wire.Claimed) {
+	id := wire.CountedJob(c.owner, m.Owner)
+	if id.IsZero() || id != m.Owner && !m.HasCopy {
+		return
+	}
+	if c.copies == nil {
+		c.copies = map[jobid.ID]copyCount{}
+	}
+	count := c.copies[id]
+	count.add(from, m.Holding)
+	c.copies[id] = count
+}
+
+// countOwner returns the copies of the job that has the key of a claim, with the one here. known is false if no node has counted that job.
+func (s *Shard) countOwner(c *claim) (count copyCount, known bool) {
+	count, known = c.copies[c.owner]
+	count.add(nodeset.Self, s.holdingOf(&c.owner))
+	return count, known || s.Keys().Of(c.owner) != nil
+}
+
+// promise returns the error that gives a producer the id of an existing job.
+func (s *Shard) promise(id jobid.ID) *Taken {
+	if h := s.Handle(&id); h != 0 {
+		s.makeFirm(h)
+	}
+	return &Taken{id}
+}
+
+// syncOf returns the number of copies that a producer needs now.
+func (s *Shard) syncOf(spec *model.Spec) uint16 {
+	if spec.DefaultSync {
+		return s.reachableSync(spec.Sync)
+	}
+	return spec.Sync
+}
+
+// ownerHasCopies reports whether the last round of a claim lets a producer have the id of the job that has the key.
+func (s *Shard) ownerHasCopies(c *claim, producer *model.Spec) bool {
+	count, known := s.countOwner(c)
+	return known && (count.settled || s.areEnough(count.holders, min(s.syncOf(producer), count.repl)))
+}
+
+// awaitOwnersCopies lets a holder reconfirm the job that has the key of a claim. The next round counts again.
+func (s *Shard) awaitOwnersCopies(now int64, c *claim, fx *model.Effects) {
+	if c.giveUpAt == 0 {
+		c.giveUpAt = now + reconfirmWait
+	}
+	if now >= c.giveUpAt {
+		s.endClaim(now, c, model.ErrTooFewNodes, fx)
+		return
+	}
+	count, _ := s.countOwner(c)
+	if holders := count.holders; holders.Has(nodeset.Self) {
+		s.reconfirmForPeer(now, &c.owner, s.syncOf(&c.spec))
+	} else if !holders.Empty() {
+		m := c.question()
+		m.Reconfirm = s.syncOf(&c.spec)
+		s.send(nodeset.Of(holders.At(0)), m, fx)
+	}
+	s.postponeClaim(now, c)
+}
+
+// ConfirmPresence is called for a job that an import finds Present here. holders nodes have said so before, and a new job would need sync
+// copies. It returns Unsettled while copies are missing.
+func (s *Shard) ConfirmPresence(now int64, id *jobid.ID, holders, sync uint16) model.Presence {
+	if !s.Lives(id) {
+		return model.Present
+	}
+	h := s.Handle(id)
+	s.makeFirm(h)
+	staysAlone := s.Slot(h).LeaderServes() && s.answering().Empty() // as a push does if all peers are full
+	if holders >= min(sync, s.Slot(h).Repl()) || staysAlone {
+		return model.Present
+	}
+	s.reconfirmForPeer(now, id, sync)
+	return model.Unsettled
+}
