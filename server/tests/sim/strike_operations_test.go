@@ -25,6 +25,7 @@ var strikeOperations = map[string]func(*trial){
 	"keyed add with all copies": func(r *trial) { r.addWithKey("FOR", "3600", "REPLICATE", "3") },
 	"keyed add with a delay":    func(r *trial) { r.addWithKey("FOR", "3600", "DELAY", "7") },
 	"keyed add to a group":      (*trial).addToGroup,
+	"keyed add at a full node":  (*trial).addAtFullNode,
 	"handover":                  func(r *trial) { r.handOver("3") },
 	"handover with two copies":  func(r *trial) { r.handOver("2") },
 	"acknowledgement":           (*trial).acknowledge,
@@ -68,7 +69,7 @@ func (r *trial) requireCopies(confirmer *proc) {
 	for _, p := range asked {
 		holds := false
 		p.node.Shards.ScanJobs(0, -1, nil, func(j *store.Job) bool {
-			holds = holds || j.State != store.Acked
+			holds = holds || j.Queue == "q" && j.State != store.Acked
 			return true
 		})
 		if holds {
@@ -95,6 +96,15 @@ func (r *trial) addWithKey(options ...string) {
 func (r *trial) addToGroup() {
 	r.repeat(atLeader, "QSET", "q", "ORDERED")
 	r.addWithKey("FOR", "3600", "GROUP", "g")
+}
+
+// It also holds if the first node has no memory for a copy of its own.
+func (r *trial) addAtFullNode() {
+	ballast, full := r.repeat(atFollower, "ADDJOB", "ballast", strings.Repeat("x", 40_000), "0", "REPLICATE", "1")
+	full.maxMemory = full.node.Shards.Used() * 100 / 80
+	full.node.Shards.SetMaxMemory(full.maxMemory)
+	r.addWithKey("FOR", "3600")
+	r.repeat(atFollower, "ACKJOB", ballast)
 }
 
 // A worker gets the job of another node. It does not finish it, so the job comes back.

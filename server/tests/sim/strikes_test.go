@@ -21,6 +21,7 @@ import (
 // strike is one run of an operation with one fault.
 type strike struct {
 	seed     uint64 // decides the order of the messages
+	size     int    // of the cluster
 	majority bool
 	fault    string
 	lasts    int64
@@ -57,7 +58,7 @@ type trial struct {
 // run returns the number of messages that the operation has caused.
 func (k strike) run(t *testing.T, operation func(*trial)) int {
 	o := Options{Seed: k.seed, Job: *simJob, History: os.Stdout}
-	r := &trial{side: newSide(o, rand.New(rand.NewPCG(k.seed, 1)), 3), strike: k, t: t}
+	r := &trial{side: newSide(o, rand.New(rand.NewPCG(k.seed, 1)), k.size), strike: k, t: t}
 	defer r.endCoroutines()
 	r.profile.logs = 1
 	r.profile.diskLag = 2
@@ -147,7 +148,7 @@ func (k strike) everywhere(t *testing.T, operation func(*trial)) {
 	messages := k.run(t, operation)
 	require.Greater(t, messages, 1)
 	for k.after = 1; k.after <= messages; k.after++ {
-		for k.victim = range 3 {
+		for k.victim = range k.size {
 			name := fmt.Sprintf("seed=%d,majority=%t,%s,ms=%d,victim=%d,after=%d", k.seed, k.majority, k.fault, k.lasts, k.victim, k.after)
 			t.Run(name, func(t *testing.T) { k.run(t, operation) })
 		}
@@ -157,5 +158,5 @@ func (k strike) everywhere(t *testing.T, operation func(*trial)) {
 // TestAllStrikes has the other operations and faults.
 func TestStrikesOfAKeyedAdd(t *testing.T) {
 	t.Parallel()
-	strike{seed: 1, majority: true, fault: "cut", lasts: longStrike}.everywhere(t, strikeOperations["keyed add"])
+	strike{seed: 1, size: 3, majority: true, fault: "cut", lasts: longStrike}.everywhere(t, strikeOperations["keyed add"])
 }

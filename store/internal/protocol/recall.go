@@ -34,7 +34,7 @@ func (s *Shard) makeFirm(h uint32) {
 // withdraw tells the other holders to forget a job whose producer got no id.
 func (s *Shard) withdraw(h uint32, fx *model.Effects) {
 	id := *s.Slot(h).ID()
-	if s.isFindable(h) {
+	if s.Copies(h).IsProvisional() || s.isFindable(h) { // DELJOB has freed the key already
 		s.sendAfterAOF(s.Others(h), &wire.Dropped{ID: id, Recall: true, Cutoff: s.CutoffOf(h)}, fx)
 		return
 	}

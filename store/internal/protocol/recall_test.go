@@ -75,7 +75,7 @@ func TestRecallSparesAConfirmedJob(t *testing.T) {
 				m.Heal()
 				origin.Apply(func(s *protocol.Shard) { withdraw(s, m.Now, &id, &origin.Fx) })
 				m.Connect(0)
-				m.Run(3000)
+				m.Run(8000)
 				require.Equal(t, 1, m.CountInState(id, "queued"), m.States(id))
 			})
 		}

@@ -445,9 +445,10 @@ func (s *Shard) onDropped(now int64, from uint16, m *wire.Dropped, fx *model.Eff
 	}
 	// The sender may have returned an adopted lease to a holder that is gone by now, without this node hearing of it.
 	mayBeOwnerless := s.Slot(h).MayBeLeased() && !s.Others(h).And(s.View().Gone).Empty()
+	answersRepair := c != nil && c.Is(table.FlagRepairing)
 	if m.Recall {
 		s.markOwnerless(now, h)
-	} else if m.Asked || mayBeOwnerless {
+	} else if m.Asked || answersRepair || mayBeOwnerless {
 		s.notAt(now, h, from)
 	} else {
 		s.suspectSilentHolder(now, h, from)

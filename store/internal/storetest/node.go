@@ -141,7 +141,9 @@ func (n *Node) ApplyEffects() {
 	n.Fx.Outbox.Reset()
 	n.Fx.Journal.Reset()
 	for _, a := range n.Fx.Added {
-		n.Added[a.Adder.(Adder).ID] = a.Err
+		if producer, ok := a.Adder.(Adder); ok {
+			n.Added[producer.ID] = a.Err
+		}
 	}
 	n.Ended = append(n.Ended, n.Fx.Ended...)
 	n.Fx.Added, n.Fx.Wakes, n.Fx.Ended = nil, nil, nil
