@@ -9,6 +9,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/disqo/disqo/cluster/netnstest"
+	"github.com/disqo/disqo/server/config"
 	"github.com/disqo/disqo/server/tests/servertest"
 )
 
@@ -50,4 +51,16 @@ func TestAllAddressesWithoutBind(t *testing.T) {
 		require.Equal(t, "+PONG\r\n", servertest.Dial(t, host+":"+port).Do("PING"))
 	}
 	require.Zero(t, s.Terminate(t))
+}
+
+func TestHealthcheckSkipsAMissingOptionalAddress(t *testing.T) {
+	t.Parallel()
+	if netnstest.Delegate(t) {
+		return
+	}
+	set, err := config.Load([]string{"--bind", "-192.0.2.1", "*"})
+	require.NoError(t, err)
+	got, err := ownAddress(set.Get(), set.Get().Port, "port")
+	require.NoError(t, err)
+	require.Equal(t, "127.0.0.1:7711", got)
 }

@@ -144,7 +144,7 @@ func TestOwnAddress(t *testing.T) {
 		"several":        {[]string{"--bind", "10.1.2.3", "127.0.0.1"}, "10.1.2.3:7711"},
 		"all":            {[]string{"--bind", "0.0.0.0"}, "127.0.0.1:7711"},
 		"both families":  {[]string{"--bind", "::"}, "127.0.0.1:7711"},
-		"optional":       {[]string{"--bind", "-192.0.2.1", "*"}, "127.0.0.1:7711"},
+		"optional":       {[]string{"--bind", "-127.0.0.1", "*"}, "127.0.0.1:7711"},
 		"any free port":  {[]string{"--port", "any"}, ""},
 		"nonsense is no": {[]string{"--port", "eleven"}, ""},
 	} {
