@@ -8,6 +8,7 @@ import (
 // The types of an export.
 type (
 	Exported  = protocol.Exported
+	Exporter  = protocol.Exporter
 	Holding   = protocol.Holding
 	IDWatcher = protocol.IDWatcher
 )

@@ -218,11 +218,12 @@ func parts() map[string]session.Part {
 		transfer.OtherCheckPart: {Run: transfer.OtherCheck, Arity: 2},
 		transfer.ListModesPart:  {Run: transfer.ListModes, Arity: 2},
 
-		transfer.ImportCheckPart: {Run: transfer.ImportCheck, Arity: 2},
-		transfer.ImportAddPart:   {Run: transfer.ImportAtLeader, Arity: 4},
-		transfer.ExportFindPart:  {Run: transfer.ExportFind, Arity: 2},
-		transfer.ExportFetchPart: {Run: transfer.ExportFetch, Arity: 3},
-		transfer.ExportEndPart:   {Run: transfer.ExportEnd, Arity: 2},
+		transfer.ImportCheckPart:   {Run: transfer.ImportCheck, Arity: 2},
+		transfer.ImportAddPart:     {Run: transfer.ImportAtLeader, Arity: 4},
+		transfer.ExportFindPart:    {Run: transfer.ExportFind, Arity: 2},
+		transfer.ExportFetchPart:   {Run: transfer.ExportFetch, Arity: 3},
+		transfer.ExportMembersPart: {Run: transfer.ExportMembers, Arity: 1},
+		transfer.ExportEndPart:     {Run: transfer.ExportEnd, Arity: 2},
 
 		admin.ObjectionsPart:      {Run: admin.Objections, Arity: 2},
 		admin.AnnounceRemovalPart: {Run: admin.AnnounceRemoval, Arity: 2},

@@ -33,6 +33,14 @@ func (n *Node) With(r *replacement.Replacement) *Node {
 	return n.through(n.Shards.With(r))
 }
 
+// InExchange returns a Node whose changes belong to an exchange; see search.Searcher.BeginExchange.
+func (n *Node) InExchange(number uint64) *Node {
+	if number == 0 {
+		return n
+	}
+	return n.through(n.Shards.InExchange(number))
+}
+
 // through returns a Node whose parts use ss. Each part that a command can call in a TxLock, and that changes shards or waits at their gates,
 // must be here. Otherwise it would wait for its own TxLock.
 func (n *Node) through(ss *shards.Shards) *Node {

@@ -26,6 +26,7 @@ import (
 
 // additions is what an EXEC adds, and what was decided about that. It is zero outside an EXEC.
 type additions struct {
+	creates    bool     // a command may add new jobs
 	removes    bool     // a command may end jobs
 	ends       bool     // such a command is no deletion; see deletions.go
 	takes      bool     // see forecast.Step.TakesJobs
@@ -43,6 +44,7 @@ type additions struct {
 
 // note is called for each command of the transaction.
 func (a *additions) note(cmd *Command) {
+	a.creates = a.creates || cmd.IsAddJob || cmd.Lists.Adds()
 	if cmd.Forecast.Removes {
 		a.removes, a.ends = true, a.ends || !isDeletion(cmd)
 		a.takes = a.takes || cmd.Forecast.TakesJobs()

@@ -25,6 +25,7 @@ import (
 type atomicState struct {
 	lock        *node.TxLock              // nil until it is needed, then reused
 	replacement *replacement.Replacement  // withholds its removals until its additions are safe; nil: it needs none
+	exchange    uint64                    // see search.Searcher.BeginExchange
 	additions   additions                 // whether they are admitted
 	deletions   deletions                 // the removals that it cannot withhold
 	found       map[jobid.ID]lookup.Found // the queues of the jobs that the EXEC names; see findJobsOfExec
@@ -91,7 +92,7 @@ func (s *Session) beginTxLock(lists [][]byte, scope shards.Scope, writes bool) e
 	}
 	held, err := s.atomic.lock.Begin(writes)
 	if err == nil {
-		s.Node = held.With(s.atomic.replacement)
+		s.Node = held.With(s.atomic.replacement).InExchange(s.atomic.exchange)
 	}
 	return err
 }
@@ -99,7 +100,7 @@ func (s *Session) beginTxLock(lists [][]byte, scope shards.Scope, writes bool) e
 // endTxLock ends the transaction lock, if it has begun.
 func (s *Session) endTxLock() {
 	if s.inTxLock() {
-		s.Node = s.Broker.Node.With(s.atomic.replacement)
+		s.Node = s.Broker.Node.With(s.atomic.replacement).InExchange(s.atomic.exchange)
 		s.atomic.lock.End(&s.Logged)
 	}
 }
@@ -128,6 +129,21 @@ func (s *Session) endReplacement() {
 	s.Node = s.Broker.Node
 	s.Node.Shards.FinishReplacement(s.atomic.replacement)
 	s.atomic.replacement = nil
+}
+
+// beginExchange lets exports follow an EXEC that both adds and removes jobs.
+func (s *Session) beginExchange() {
+	s.atomic.exchange = s.Node.Searcher.BeginExchange()
+	s.Node = s.Node.InExchange(s.atomic.exchange)
+}
+
+// endExchange must be called after the end of the transaction lock.
+func (s *Session) endExchange() {
+	s.Node.Searcher.EndExchange(s.atomic.exchange)
+	if s.atomic.exchange != 0 {
+		s.atomic.exchange = 0
+		s.Node = s.Broker.Node.With(s.atomic.replacement)
+	}
 }
 
 // listSpan is the part of a transaction from its first list command to its last one. includeJobs may extend it.

@@ -242,6 +242,9 @@ func (q *FanOut) AddIncompleteField(from int) {
 	}
 }
 
+// AddSilent makes the fan-out incomplete, because of nodes that it cannot ask. Call it after the last part.
+func (q *FanOut) AddSilent(names []string) { q.silent = append(q.silent, names...) }
+
 // IgnoreSilent makes the fan-out complete, because the nodes that have not answered so far could add nothing.
 func (q *FanOut) IgnoreSilent() { q.silent = nil }
 

@@ -147,6 +147,10 @@ func Exec(s *Session, _ [][]byte) {
 		s.beginReplacement()
 		defer s.endReplacement()
 	}
+	if a := &s.atomic.additions; a.creates && a.removes {
+		s.beginExchange()
+		defer s.endExchange()
+	}
 	s.atomic.deletions = s.planDeletions(t, &lists)
 	defer func() { s.atomic.deletions = deletions{} }()
 	defer s.endTxLock() // if it ends early, or a command panics

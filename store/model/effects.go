@@ -24,7 +24,12 @@ type Effects struct {
 	// The caller sets Replacement for a change that belongs to one. Safe has those whose additions have become safe: call
 	// their Settle, without holding the shard.
 	Replacement *replacement.Replacement
-	Safe        []*replacement.Replacement
+
+	// Exchange is set by the caller during an export. It is the number of the transaction that the change belongs to, if that both adds
+	// and removes jobs, and otherwise 0. The shard must have an IDWatcher.
+	Exchange uint64
+
+	Safe []*replacement.Replacement
 
 	Scheduled []string // schedules that have changed
 	Ruled     []string // entries with rules that have changed

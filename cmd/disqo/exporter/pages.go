@@ -21,7 +21,7 @@ const (
 	dialTimeout = 10 * time.Second
 	pageTimeout = 30 * time.Second
 
-	pageAttempts = 3 // for a page that lacks a node
+	pageAttempts = 3 // for a page that lacks a node, or gets TRYAGAIN
 	attemptPause = 500 * time.Millisecond
 
 	// The sections of EXPORT.
@@ -162,6 +162,10 @@ func (e *exporter) copySection(section string, w io.Writer) error {
 func (e *exporter) completePage(section, cursor string) (*page, error) {
 	for attempt := 1; ; attempt++ {
 		p, err := e.ask(section, cursor)
+		if err != nil && strings.HasPrefix(err.Error(), "TRYAGAIN") && attempt < pageAttempts {
+			time.Sleep(attemptPause)
+			continue
+		}
 		if err != nil {
 			return nil, e.explain(err)
 		}
@@ -170,9 +174,10 @@ func (e *exporter) completePage(section, cursor string) (*page, error) {
 		case len(silent) > 0 && attempt < pageAttempts:
 			time.Sleep(attemptPause)
 		case len(silent) > 0 && !e.force:
-			return nil, fmt.Errorf("jobs may be missing: no answer from node %s, which is down or older than 0.5.\n"+
-				"Start it, or remove it with CLUSTER FORGET. --force saves what the other nodes have. For older nodes, use BACKUP",
-				strings.Join(silent, " and "))
+			return nil, fmt.Errorf("jobs may be missing: no answer from node %s, which is down, unreachable or older than 0.5.\n"+
+				"If %s has not joined its cluster or was removed from it, export through another node. If it is the only node, remove its directive join.\n"+
+				"Otherwise start the missing node, or remove it with CLUSTER FORGET. --force saves what the other nodes have. For older nodes, use BACKUP",
+				strings.Join(silent, " and "), e.Addr)
 		default:
 			e.missing = append(e.missing, silent...)
 			return p, nil

@@ -51,6 +51,10 @@ func export(s *session.Session, args [][]byte) error {
 	if err != nil {
 		return err
 	}
+	unknown, err := unknownNodes(s, string(args[2]))
+	if err != nil {
+		return err
+	}
 	q, err := s.BeginFanOut()
 	if err != nil {
 		return err
@@ -76,6 +80,7 @@ func export(s *session.Session, args [][]byte) error {
 	s.Reply.BulkString(next)
 	s.Reply.Int(int64(bytes.Count(lines, []byte("\n"))))
 	s.Reply.Bulk(lines)
+	q.AddSilent(unknown)
 	q.MarkIncomplete(from)
 	return nil
 }
@@ -120,6 +125,9 @@ func exportJobs(s *session.Session, q *session.FanOut, cursor string, selection 
 		return nil, "", errExportCursor
 	}
 	if err := p.fill(); err != nil {
+		if cursor == "0" || err == errExportLost { // the client cannot go on
+			_, _ = q.AskAll(ExportEndPart, p.step()) // a node that misses it forgets the export later
+		}
 		return nil, "", err
 	}
 	if p.end < search.EndPosition {

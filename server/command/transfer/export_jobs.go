@@ -13,7 +13,7 @@ const (
 	exportPageBytes = 1 << 20 // a page ends with the job that exceeds this
 	exportEscapes   = 8       // so many times larger than estimated a page can be, if JSON escapes every byte
 
-	errExportLost fault.Reply = "ERR the export may have missed jobs that moved between lists, because the leader has changed or has " +
+	errExportLost fault.Reply = "ERR the export may have missed jobs that moved, because the leader or the members have changed, or a node has " +
 		"forgotten the export; start it again"
 )
 
@@ -28,17 +28,31 @@ type exportPage struct {
 	nodes   []string       // by Entry.Holder
 	entries []search.Entry // in order; the best one for each job
 	lines   []byte
+
+	endedLate bool // the pass findMoved has omitted a further job
 }
 
 func (p *exportPage) step() []byte {
 	return fanout.Pack(exportStep{Token: p.token, From: p.position, End: p.end, Bytes: uint32(p.bytes)})
 }
 
+// findPass is one question to all nodes for the jobs of a page. They answer at different moments, so one is not enough.
+type findPass uint8
+
+const (
+	findAll     findPass = iota
+	findMoved            // a job with one holder may have moved between two answers
+	findOrigins          // a job that has ended at one node may have been replaced at another, after that one answered
+)
+
 func (p *exportPage) fill() error {
 	p.end = search.EndPosition
-	err := p.find(false)
-	if err == nil && len(p.nodes) > 1 { // a job with one holder may have moved between two answers
-		err = p.find(true)
+	err := p.find(findAll)
+	if err == nil && len(p.nodes) > 1 {
+		err = p.find(findMoved)
+	}
+	if err == nil && p.endedLate {
+		err = p.find(findOrigins)
 	}
 	if err != nil {
 		return err
@@ -47,12 +61,11 @@ func (p *exportPage) fill() error {
 }
 
 // find adds what all nodes hold. The page ends where the first of them has stopped, or where it is full.
-func (p *exportPage) find(again bool) error {
+func (p *exportPage) find(pass findPass) error {
 	answers, err := p.q.AskAll(ExportFindPart, append([][]byte{p.step()}, p.selection...)...)
 	if err != nil {
 		return err
 	}
-	replacing := 0
 	for _, a := range answers {
 		status, texts, err := p.read(a, 1)
 		if err != nil {
@@ -61,17 +74,11 @@ func (p *exportPage) find(again bool) error {
 		if status.Next <= p.position || len(texts[0])%exportEntrySize != 0 {
 			return fanout.ErrBadRecords
 		}
-		if status.Replaced {
-			replacing++
-		}
 		if !slices.Contains(p.nodes, a.Node) {
 			p.nodes = append(p.nodes, a.Node)
 		}
 		p.end = min(p.end, status.Next)
-		p.merge(texts[0], uint16(slices.Index(p.nodes, a.Node)), again)
-	}
-	if replacing > 1 { // the second one does not know the origins of the first one's jobs
-		return errExportLost
+		p.merge(texts[0], uint16(slices.Index(p.nodes, a.Node)), pass)
 	}
 	p.cut()
 	return nil
@@ -87,18 +94,22 @@ func (p *exportPage) read(a session.Answer, n int) (*exportStatus, [][]byte, err
 	if p.position == 0 && status.Leads {
 		p.leader = a.Node
 	}
-	if !status.Whole && a.Node == p.leader {
+	newLeaderMoves := status.Replaced && a.Node != p.leader // it does not know the origins of the first one's jobs
+	if !status.Whole || newLeaderMoves {
 		return nil, nil, errExportLost
 	}
 	return status, texts, nil
 }
 
 // merge adds the entries of a holder. Of two equal ones the earlier stays, so this node is preferred.
-func (p *exportPage) merge(packed []byte, holder uint16, again bool) {
+func (p *exportPage) merge(packed []byte, holder uint16, pass findPass) {
 	var added []search.Entry
 	known, i := p.entries, 0
 	for ; len(packed) > 0; packed = packed[exportEntrySize:] {
 		e := exportEntryIn(packed, holder)
+		if pass == findOrigins && e.Claim != search.Origin {
+			continue
+		}
 		for i < len(known) && known[i].Compare(&e) < 0 {
 			i++
 		}
@@ -109,9 +120,13 @@ func (p *exportPage) merge(packed []byte, holder uint16, again bool) {
 		case last >= 0 && added[last].ID.Equal(&e.ID):
 			same = &added[last]
 		case e.Position >= p.end:
-		case again && e.Claim == search.LeaderCopy: // it may be a successor that the leader has made after its own answer
+		case pass == findMoved && e.Claim == search.LeaderCopy: // it may be a successor that the leader has made after its own answer
 		default:
 			added = append(slices.Grow(added, len(packed)/exportEntrySize), e)
+		}
+		wasOpen := same == nil || same.Claim < search.Omitted
+		if pass == findMoved && e.Claim == search.Omitted && wasOpen {
+			p.endedLate = true
 		}
 		if same != nil && e.Outranks(same) {
 			*same = e

@@ -3,10 +3,13 @@ package transfer
 import (
 	"cmp"
 	"encoding/binary"
+	"slices"
 	"sync"
+	"time"
 
 	"github.com/disqo/disqo/server/command/fanout"
 	"github.com/disqo/disqo/server/dump"
+	"github.com/disqo/disqo/server/internal/fault"
 	"github.com/disqo/disqo/server/node/search"
 	"github.com/disqo/disqo/server/session"
 	"github.com/disqo/disqo/store"
@@ -19,6 +22,11 @@ const (
 	ExportFetchPart = "export-fetch"
 	ExportEndPart   = "export-end"
 )
+
+// exchangeWait is how long the first page waits for transactions. It is less than the client's node waits for an answer.
+const exchangeWait = time.Second
+
+const errExportBusy fault.Reply = "TRYAGAIN a long transaction is moving jobs; start the export again when it has ended"
 
 // exportStep is the first argument of each part.
 type exportStep struct {
@@ -78,18 +86,27 @@ func runExportTask(s *session.Session, step []byte, selection [][]byte, work fun
 		s.Fail(err)
 		return
 	}
+	export := s.Node.Searcher.Export(steps[0].Token, steps[0].From, clusterOf(s))
+	if steps[0].From == 0 && !s.Node.Waits.DeadlineIn(exchangeWait).Poll(export.MayBegin) {
+		s.Fail(errExportBusy)
+		return
+	}
 	buffer := exportBuffers.Get().(*[]byte)
 	defer exportBuffers.Put(buffer)
 	t := &exportTask{
-		exportStep: steps[0], s: s, export: s.Node.Searcher.Export(steps[0].Token, steps[0].From == 0), out: (*buffer)[:0],
+		exportStep: steps[0], s: s, export: export, out: (*buffer)[:0],
 		queues: dump.Selector{Patterns: sel.Patterns}, states: dump.Selector{States: sel.States},
 	}
 	if len(sel.Patterns) > 0 || !s.Access.User().Every() {
 		t.wanted = map[string]bool{}
 	}
 	next, texts := work(t)
-	fanout.ReplyRecords(s, []exportStatus{{t.export.Tracking(), s.Node.Leader.Leads(), next}}, append([][]byte{t.out}, texts...)...)
+	fanout.ReplyRecords(s, []exportStatus{{t.export.Tracking(clusterOf(s)), s.Node.Leader.Leads(), next}}, append([][]byte{t.out}, texts...)...)
 	*buffer = t.out
+}
+
+func clusterOf(s *session.Session) search.Cluster {
+	return search.Cluster{Peers: slices.Sorted(slices.Values(s.Node.Peers.IDs())), Epoch: s.Node.Leader.Epoch()}
 }
 
 // wants reports whether a queue is selected, and the user may access it.

@@ -18,19 +18,18 @@ import (
 
 // otherSection says how the records of one type are exported.
 type otherSection struct {
-	typ        dump.Type
-	shownBy    string // the user needs the right to this command
-	replicated bool   // this node has all of them
-	read       func(*otherPage)
+	typ     dump.Type
+	shownBy string // the user needs the right to this command
+	read    func(*otherPage)
 }
 
 var otherSections = []otherSection{
-	{dump.Settings, "qget", true, (*otherPage).readSettings},
-	{dump.Result, "jscan", false, (*otherPage).readResults},
-	{dump.Key, "jscan", false, (*otherPage).readKeys},
-	{dump.List, "jscan", false, (*otherPage).readLists},
-	{dump.Schedule, "schedules", true, (*otherPage).readSchedules},
-	{dump.Pause, "jscan", false, (*otherPage).readPauses},
+	{dump.Settings, "qget", (*otherPage).readSettings},
+	{dump.Result, "jscan", (*otherPage).readResults},
+	{dump.Key, "jscan", (*otherPage).readKeys},
+	{dump.List, "jscan", (*otherPage).readLists},
+	{dump.Schedule, "schedules", (*otherPage).readSchedules},
+	{dump.Pause, "jscan", (*otherPage).readPauses},
 }
 
 func otherSectionNamed(name string) int {
@@ -69,14 +68,12 @@ func exportOther(s *session.Session, q *session.FanOut, sel *dump.Selector, curs
 	return lines, "0", nil
 }
 
-// gather unites the pages of all nodes. The result is empty if the states or the user's rights exclude the section.
+// gather unites the pages of all nodes, also for settings and schedules, which a node lacks just after it has joined.
+// The result is empty if the states or the user's rights exclude the section.
 func (section otherSection) gather(s *session.Session, q *session.FanOut, sel *dump.Selector, from []byte) (page otherPage, err error) {
 	byState := dump.Selector{States: sel.States}
 	if !mayRun(s, section.shownBy) || !byState.Selects(&dump.Record{Type: section.typ}) {
 		return page, nil
-	}
-	if section.replicated {
-		q = s.BeginLocalFanOut()
 	}
 	args := [][]byte{[]byte(section.typ.String()), from}
 	for _, pattern := range sel.Patterns {

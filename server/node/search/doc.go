@@ -7,5 +7,7 @@
 //	latest.go      the order with the latest failure or end first
 //	text.go        find a text as people read it
 //	export.go      the jobs of a page of EXPORT
+//	tracker.go     the exports that are running
 //	successors.go  jobs that get a new id while an export runs
+//	exchanges.go   jobs that a transaction exchanges for others meanwhile
 package search

@@ -18,7 +18,7 @@ const (
 	LeaderCopy       // a copy of a job that the leader serves
 	Owned
 	Omitted // the job has ended, or is exported at the position of its origin
-	Origin  // this node has replaced the job, and has its successor
+	Origin  // this node has replaced the job, and has its successor or has saved it
 )
 
 // Entry is a job that a node has found for an export.
@@ -59,7 +59,7 @@ func (a *Entry) Outranks(b *Entry) bool {
 }
 
 // Find calls yield with the entries from one position to just before next, in order. It stops at the position end, or when they
-// have about so many bytes. An id may have two entries. wanted runs under a shard's lock.
+// have about so many bytes. An id may have several entries. wanted runs under a shard's lock.
 func (e *Export) Find(from, end uint64, bytes int, wanted func(queue string) bool, yield func(*Entry)) (next uint64) {
 	var batch []Entry
 	var order []uint64 // the Sum of each entry, and its index; numbers sort much faster
@@ -101,7 +101,7 @@ func (e *Export) batchEnd(from uint64) uint64 {
 	}
 	e.searcher.tracker.mu.Lock()
 	defer e.searcher.tracker.mu.Unlock()
-	return min(sectionEnd(from), from+indexBatch<<sumBits/uint64(max(indexBatch, jobs, len(e.origins))))
+	return min(sectionEnd(from), from+indexBatch<<sumBits/uint64(max(indexBatch, jobs, len(e.origins), e.savedBytes/savedOverhead)))
 }
 
 // appendHeld appends the jobs in a range of positions of one section.
@@ -135,7 +135,8 @@ func claimOf(h *store.Holding) Claim {
 	return Copy
 }
 
-// Fetch calls yield with each of some jobs or its successor, under the shard's lock. It returns the ids for which this node has neither.
+// Fetch calls yield with each of some jobs or with what has taken its place, perhaps under the shard's lock. It returns the ids for
+// which this node has neither.
 func (e *Export) Fetch(now int64, ids []jobid.ID, yield func(store.Exported)) (missing []jobid.ID) {
 	for all := e.searcher.shards; len(ids) > 0; {
 		runtime.Gosched()
@@ -152,7 +153,7 @@ func (e *Export) Fetch(now int64, ids []jobid.ID, yield func(store.Exported)) (m
 			}
 		})
 	}
-	return slices.DeleteFunc(missing, func(id jobid.ID) bool { return e.fetchSuccessor(now, id, yield) })
+	return slices.DeleteFunc(missing, func(id jobid.ID) bool { return e.fetchSuccessor(now, id, yield) || e.fetchSaved(id, yield) })
 }
 
 // fetchSuccessor follows a job that was replaced. It tries again if the job has just moved on to another shard.

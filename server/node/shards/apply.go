@@ -249,7 +249,7 @@ func (ss *Shards) run(sh, second *Shard, j *Journal, do Change, out *outcome) {
 		ss.prepare(second, j, now)
 	}
 	fx := &sh.fx
-	if ss.replacement == nil {
+	if ss.replacement == nil && ss.exchange == 0 {
 		do(sh.store, now, fx)
 	} else {
 		ss.runReplacing(sh, now, do)

@@ -20,7 +20,12 @@ func (ss *Shards) With(r *replacement.Replacement) *Shards {
 	if r == nil {
 		return ss
 	}
-	return &Shards{state: ss.state, txLock: ss.txLock, replacement: r}
+	return &Shards{state: ss.state, txLock: ss.txLock, replacement: r, exchange: ss.exchange}
+}
+
+// InExchange returns Shards whose changes have a number in store.Effects.Exchange.
+func (ss *Shards) InExchange(number uint64) *Shards {
+	return &Shards{state: ss.state, txLock: ss.txLock, replacement: ss.replacement, exchange: number}
 }
 
 // EndReplacement is called after the last change of a Replacement, which may be nil, and after the end of its TxLock.
@@ -108,10 +113,14 @@ func (ss *Shards) Replacing() *Shards {
 	return ss.With(r)
 }
 
-// runReplacing runs a change that belongs to a Replacement. The shard's lock is held.
+// runReplacing runs a change that belongs to a Replacement or an exchange. The shard's lock is held.
 func (ss *Shards) runReplacing(sh *Shard, now int64, do Change) {
 	sh.fx.Replacement = ss.replacement
-	defer func() { sh.fx.Replacement = nil }()
+	sh.fx.Exchange = ss.exchange
+	defer func() {
+		sh.fx.Replacement = nil
+		sh.fx.Exchange = 0
+	}()
 	do(sh.store, now, &sh.fx)
 }
 

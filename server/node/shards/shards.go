@@ -30,6 +30,7 @@ type Shards struct {
 	*state
 	txLock      *TxLock                  // nil, except in the result of TxLock.Shards
 	replacement *replacement.Replacement // nil, except in the result of With
+	exchange    uint64                   // 0, except in the result of InExchange
 }
 
 // state is what Shards shares with those of its TxLocks and Replacements.

@@ -88,6 +88,9 @@ func (s *Shard) pop(now int64, q *queues.Queue, how model.FetchOptions, fx *mode
 		s.decideByPop(now, q, how.Side, fx)
 	}
 	h := s.TakeNext(now, q, how.Side, fx)
+	if fx.Exchange != 0 { // a popped element ends only when its reply is sent
+		s.noteExchanged(now, h, fx)
+	}
 	if q.Limited() {
 		s.recordRate(now, q, fx)
 	}
@@ -297,6 +300,9 @@ func (s *Shard) add(now int64, spec *model.Spec, fx *model.Effects) (q *queues.Q
 	}
 	s.JournalJob(h, fx)
 	s.awaitCopies(j.ID(), fx.Replacement, fx)
+	if fx.Exchange != 0 {
+		s.idWatcher.Added(now, fx.Exchange, *j.ID())
+	}
 	if j.State() == table.StateDelayed && s.isForLeader(h, s.View().Leader) && s.mayPass(now) {
 		s.shareJob(now, h, fx)
 	}

@@ -1,6 +1,8 @@
 package protocol
 
 import (
+	"bytes"
+
 	"github.com/disqo/disqo/store/internal/queues"
 	"github.com/disqo/disqo/store/internal/table"
 	"github.com/disqo/disqo/store/jobid"
@@ -8,22 +10,50 @@ import (
 	"github.com/disqo/disqo/store/model"
 )
 
-// IDWatcher hears when LMOVE, RENAME, LSET or a new score gives a job a new id. Its methods run within a change of a shard.
+// IDWatcher hears when LMOVE, RENAME, LSET or a new score gives a job a new id, and when a transaction exchanges jobs for others. Its
+// methods run within a change of a shard. exchange is that of model.Effects.
 type IDWatcher interface {
 	// Replaced is called before the old id is dropped. size is that of the new job's body.
 	Replaced(now int64, old, successor jobid.ID, size uint32)
+	// Added is called for each job that an exchange adds.
+	Added(now int64, exchange uint64, id jobid.ID)
+	// Removes is called at least once before an exchange removes a job.
+	Removes(now int64, exchange uint64, id jobid.ID, from Exporter)
+	// Leaves is called before the shard forgets a copy of a job that may live on at other nodes.
+	Leaves(now int64, id jobid.ID, from Exporter)
 	// Dropped is called for each job that the shard forgets.
 	Dropped(now int64, id jobid.ID)
+}
+
+// Exporter is the shard that calls an IDWatcher.
+type Exporter interface {
+	Export(now int64, id *jobid.ID) (Exported, bool)
 }
 
 // WatchIDs gives the shard an IDWatcher.
 func (s *Shard) WatchIDs(w IDWatcher) { s.idWatcher = w }
 
-// noteReplaced says that a job of this shard takes the place of one of any shard.
+// noteReplaced says that a job of any shard takes the place of one of this shard.
 func (s *Shard) noteReplaced(now int64, old, successor *jobid.ID, body []byte) {
 	if s.idWatcher != nil {
+		s.lastReplaced = *old
 		s.idWatcher.Replaced(now, *old, *successor, uint32(len(body)))
 	}
+}
+
+// noteExchanged is called before an exchange removes a job. A job that has just got a successor does not count.
+func (s *Shard) noteExchanged(now int64, h uint32, fx *model.Effects) {
+	if id := *s.Slot(h).ID(); id != s.lastReplaced {
+		s.idWatcher.Removes(now, fx.Exchange, id, s)
+	}
+}
+
+// noteDropped is called before a shard with an IDWatcher forgets a job.
+func (s *Shard) noteDropped(now int64, j *table.Slot) {
+	if !j.IsOwn() {
+		s.idWatcher.Leaves(now, *j.ID(), s)
+	}
+	s.idWatcher.Dropped(now, *j.ID())
 }
 
 // Holding is what decides which holder of a job exports it.
@@ -71,6 +101,29 @@ type Exported struct {
 	Due      int64       // of a delayed job
 	KeyUntil int64       // the end of FOR, or 0
 	Tail     model.Side  // of its list, or 0
+}
+
+// Clone returns a copy that stays valid without the shard's lock.
+func (e Exported) Clone() Exported {
+	job := *e.Job
+	job.Body = bytes.Clone(job.Body)
+	if job.Attributes != nil {
+		a := *job.Attributes
+		a.Reason = bytes.Clone(a.Reason)
+		a.Group = bytes.Clone(a.Group)
+		if a.History != nil {
+			history := *a.History
+			a.History = &history
+		}
+		job.Attributes = &a
+	}
+	if job.Failure != nil {
+		failure := *job.Failure
+		failure.Trace = bytes.Clone(failure.Trace)
+		job.Failure = &failure
+	}
+	e.Job = &job
+	return e
 }
 
 // Export returns a job that has not ended, in the state that it has at its owner as far as this node knows.

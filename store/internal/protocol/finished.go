@@ -67,6 +67,9 @@ func (s *Shard) broughtEnd(id *jobid.ID) *wire.End {
 
 // finishAs keeps the outcome of a job with KEEP: the end that the change brings, or else one that is now.
 func (s *Shard) finishAs(now int64, h uint32, fate wire.Fate, fx *model.Effects) {
+	if fx.Exchange != 0 {
+		s.noteExchanged(now, h, fx)
+	}
 	if s.KeepOf(h) == 0 {
 		return
 	}

@@ -101,7 +101,7 @@ func relocate(now int64, from, to *Shard, h uint32, q *queues.Queue, m *model.Mo
 		place(j)
 	}, fx)
 	m.Moved = *to.Slot(newH).ID()
-	to.noteReplaced(now, &job.ID, &m.Moved, job.Body)
+	from.noteReplaced(now, &job.ID, &m.Moved, job.Body)
 	if to.Observer() != nil {
 		to.Observer().Moves(job.ID, to.JobView(newH))
 	}

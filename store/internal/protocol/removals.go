@@ -16,6 +16,9 @@ import (
 
 // BeginRemoval detaches the jobs of a Snapshot for a command.
 func (s *Shard) BeginRemoval(now int64, p *queues.Snapshot, fx *model.Effects) *queues.Removal {
+	if fx.Exchange != 0 {
+		s.EachQueued(p, func(h uint32) { s.noteExchanged(now, h, fx) })
+	}
 	r := s.DetachJobs(now, p)
 	if fx.Replacement == nil {
 		return r
@@ -104,12 +107,14 @@ func (s *Shard) awaitsReplacement(now int64, r *queues.Removal) bool {
 	return !r.Awaited.Closed() || now < r.HeldUntil
 }
 
-// deleteDetached deletes a job of a Removal, and tells its holders. That is no part of the current change's Replacement.
+// deleteDetached deletes a job of a Removal, and tells its holders. That is no part of the current change's Replacement or exchange.
 func (s *Shard) deleteDetached(now int64, r *queues.Removal, h uint32, fx *model.Effects) {
 	if r.Withheld == nil && r.Awaited != nil && !r.Awaited.IsSafe() {
 		r.Withheld = replacement.New()
 	}
 	q, outer := s.JobQueue(s.Slot(h)), fx.Replacement
+	exchange := fx.Exchange
+	fx.Exchange = 0
 	fx.Replacement = r.Withheld
 	s.TakeDetached(h)
 	if s.Added(h) <= r.PurgedUntil {
@@ -123,6 +128,7 @@ func (s *Shard) deleteDetached(now int64, r *queues.Removal, h uint32, fx *model
 		}
 	}
 	fx.Replacement = outer
+	fx.Exchange = exchange
 }
 
 // deleteIfDetached deletes a detached job before its turn, and reports whether it was one. h may be 0.

@@ -46,6 +46,7 @@ type Shard struct {
 	resuming      []string // queues whose pause has ended, with jobs that still wait for that
 	watches       watches
 	idWatcher     IDWatcher // nil until the first export
+	lastReplaced  jobid.ID  // the latest job that the idWatcher knows a successor of
 	ending        ending
 	purges        named.Table[Purging] // that other nodes have asked for, by queue and classes
 	recentPurges  []recentPurge        // the latest last
@@ -90,7 +91,7 @@ func (s *Shard) drop(now int64, h uint32, fx *model.Effects) {
 	}
 	s.noteForgotten(now, j.ID())
 	if s.idWatcher != nil {
-		s.idWatcher.Dropped(now, *j.ID())
+		s.noteDropped(now, j)
 	}
 	if len(s.awaitedBy) > 0 {
 		s.noteSafe(j.ID(), fx)

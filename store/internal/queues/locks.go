@@ -151,6 +151,15 @@ func (s *Registry) isStillQueued(p *Snapshot, h uint32) bool {
 	return j.State() == table.StateQueued && s.JobQueue(j).name == p.queue && !s.IsDetached(h) && !s.locks.byName[p.queue][h]
 }
 
+// EachQueued calls do with the jobs of a Snapshot that are still in their queue.
+func (s *Registry) EachQueued(p *Snapshot, do func(h uint32)) {
+	for _, h := range p.jobs {
+		if s.isStillQueued(p, h) {
+			do(h)
+		}
+	}
+}
+
 // TakeFirst removes the first job from a Snapshot, and returns it; 0 if it has left its queue.
 func (s *Registry) TakeFirst(p *Snapshot) uint32 {
 	if p.Len()%expectedJobs == 0 {
