@@ -29,6 +29,8 @@ type atomicState struct {
 	additions   additions                 // whether they are admitted
 	deletions   deletions                 // the removals that it cannot withhold
 	found       map[jobid.ID]lookup.Found // the queues of the jobs that the EXEC names; see findJobsOfExec
+	entered     shards.ThawMark           // when this node admitted the command as the leader, or 0
+	interrupted bool                      // other nodes may have taken over the lists of the EXEC; see stalls.go
 	listRefused bool                      // the node has refused a list command of the EXEC
 	hitLimit    bool                      // the last error of Fail was a fault.Limit
 }
@@ -49,6 +51,10 @@ func (s *Session) Atomically(lists [][]byte, writes bool, do func()) {
 			return
 		}
 		defer s.endTxLock()
+		if s.hasLostLists() {
+			s.Fail(errStalled)
+			return
+		}
 	}
 	at := len(s.Reply.B)
 	do()
@@ -70,7 +76,11 @@ func (s *Session) RefuseList(err error) {
 		s.Fail(err)
 		return
 	}
-	s.atomic.listRefused = true
+	if err == queueing.ErrInterrupted {
+		s.atomic.interrupted = true
+	} else {
+		s.atomic.listRefused = true
+	}
 	s.Refuse(err)
 }
 
@@ -328,6 +338,11 @@ func (s *Session) beginLateSpan(t *transaction, span *listSpan) {
 // runBesideLists runs a command of an EXEC that has list commands. If a limit refuses a command about jobs, the later list
 // commands are not executed.
 func (s *Session) runBesideLists(span *listSpan, cmd *Command, args [][]byte) {
+	s.atomic.interrupted = s.atomic.interrupted || s.hasLostLists()
+	if s.atomic.interrupted && needsWholeLists(cmd, args) {
+		s.Fail(errStalled)
+		return
+	}
 	from := len(s.Reply.B)
 	if amplifiers[cmd.Name] && from > output.LargeReply {
 		// A client that is evicted later would never see what the next commands remove.

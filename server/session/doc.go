@@ -57,6 +57,7 @@
 //	transaction.go    MULTI and EXEC
 //	watch.go          WATCH
 //	atomic.go         makes a list command atomic, or those of an EXEC
+//	stalls.go         refuses list commands after the leader has stood still
 //	positions.go      keeps a long EXEC from pausing between a read and a removal by position
 //	additions.go      admits the additions of an EXEC together, after a dry run by package forecast
 //	deletions.go      runs DELJOB and QPURGE for the cluster after the additions of their EXEC

@@ -1,35 +1,55 @@
 package session
 
 import (
+	"github.com/disqo/disqo/server/internal/fault"
+	"github.com/disqo/disqo/server/node/queueing"
 	"github.com/disqo/disqo/server/node/shards"
 	"github.com/disqo/disqo/server/session/output"
 )
 
-// pendingRemoval is the reply to a command that has deleted many elements. Clients see the effect already, and the reply waits until it is durable.
+// pendingRemoval is the reply to a command that has deleted or renamed many elements. Clients see the effect already, and the reply waits
+// until it is durable. After a thaw it is an error, because another leader may have heard of only some steps.
 type pendingRemoval struct {
-	s    *Session
-	slot output.Slot
-	left shards.Removals
+	s       *Session
+	slot    output.Slot
+	left    shards.Removals
+	renamed []byte // see shards.TakeRenamed
+	began   shards.ThawMark
 }
 
 // removalPoll is the time between two looks at a removal, in milliseconds.
 const removalPoll = 5
 
 // awaitRemovals holds back the reply that begins at the position at, if its command relies on removals. The transaction lock is held.
-func (s *Session) awaitRemovals(at int) { s.HoldReplyFor(s.Node.Shards.TakeRemovals(), at) }
+func (s *Session) awaitRemovals(at int) {
+	left := s.Node.Shards.TakeRemovals()
+	if renamed := s.Node.Shards.TakeRenamed(); left != nil || renamed != nil {
+		s.holdReply(&pendingRemoval{left: left, renamed: renamed}, at)
+	}
+}
 
 // HoldReplyFor holds back the reply that begins at the position at until some removals are done.
 func (s *Session) HoldReplyFor(left shards.Removals, at int) {
 	if left != nil {
-		p := &pendingRemoval{s: s, left: left}
-		s.Out.Reserve(&p.slot, p, at, 8*len(left), s.InExec)
-		s.Out.StepBy(p.Due())
+		s.holdReply(&pendingRemoval{left: left}, at)
 	}
+}
+
+func (s *Session) holdReply(p *pendingRemoval, at int) {
+	p.s = s
+	p.began = s.atomic.entered
+	s.Out.Reserve(&p.slot, p, at, 8*len(p.left), s.InExec)
+	s.Out.StepBy(p.Due())
 }
 
 // Step implements output.Pending.
 func (p *pendingRemoval) Step() bool {
 	s := p.s
+	renameThawed := p.renamed != nil && s.Node.Shards.ThawedSince(p.began, p.renamed)
+	if renameThawed || s.Node.Shards.RemovalsThawedSince(p.began, p.left) {
+		s.Out.Replace(&p.slot, func() { s.Reply.Error(fault.Text(queueing.ErrInterrupted)) })
+		return true
+	}
 	var err error
 	p.left, err = s.Node.Shards.CheckRemovals(p.left)
 	switch {

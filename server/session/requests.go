@@ -125,10 +125,10 @@ func (s *Session) dispatch(cmd *Command, args, full [][]byte) bool {
 
 // runIfGathered runs a command if this node serves the lists and has all that the command needs.
 func (s *Session) runIfGathered(r route.Route, cmd *Command, args, full [][]byte) bool {
-	if r == route.AsksNodes || !s.Node.Leader.Enter() {
+	if r == route.AsksNodes || !s.enterLeader() {
 		return false
 	}
-	defer s.Broker.Node.Leader.Leave()
+	defer s.leaveLeader()
 	if ungathered := s.Node.Leader.Deferred(); ungathered != "" && s.usesAny(ungathered, cmd, full, s.tx) {
 		return false
 	}
@@ -295,9 +295,9 @@ func (s *Session) tryRequest(r *request) bool {
 	if s.awaitsClientsNode(r) {
 		return false
 	}
-	leads := s.Node.Leader.Enter()
+	leads := s.enterLeader()
 	if leads {
-		defer s.Broker.Node.Leader.Leave()
+		defer s.leaveLeader()
 	}
 	ungathered := s.awaitsStage(r)
 	if leads && !ungathered {

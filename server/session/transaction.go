@@ -142,6 +142,7 @@ func Exec(s *Session, _ [][]byte) {
 	defer func() { s.atomic.additions, s.atomic.found = additions{}, nil }()
 	lists := s.findListSpan(t)
 	s.InExec, s.atomic.listRefused = true, false
+	s.atomic.interrupted = false
 	defer func() { s.InExec = false }()
 	if s.atomic.replacement == nil && s.Node.Peers.Size() > 1 && s.replacesJobs(t) {
 		s.beginReplacement()
@@ -156,6 +157,10 @@ func Exec(s *Session, _ [][]byte) {
 	defer s.endTxLock() // if it ends early, or a command panics
 	if err := s.prepareExec(t, &lists); err != nil {
 		s.Reply.Error(s.unlessPushed("EXECABORT Transaction discarded because of: " + fault.Text(err)))
+		return
+	}
+	if s.hasLostLists() {
+		s.Fail(errStalled)
 		return
 	}
 	if len(t.watched) > 0 {

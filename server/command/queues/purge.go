@@ -7,6 +7,8 @@ import (
 	"github.com/disqo/disqo/store"
 )
 
+const errPurgeStalled fault.Reply = "INCOMPLETE this node has stalled during the purge, so queued jobs may be left; repeat the command"
+
 // QPURGE queue [STATE s]... [CLUSTER|LOCAL]
 func QPurge(s *session.Session, args [][]byte) {
 	var classes store.Classes
@@ -30,7 +32,12 @@ func QPurge(s *session.Session, args [][]byte) {
 	if classes == 0 {
 		classes = store.Purgeable
 	}
+	began := s.Node.Shards.MarkThaws()
 	deleted, err := purge(s, args[1], classes, s.Scope(named))
+	needsQueue := classes != store.Purgeable && classes&store.ClassQueued.Of() != 0 // after a thaw, the jobs are not queued for a while
+	if err == nil && needsQueue && s.Node.Shards.ThawedSince(began, args[1]) {
+		err = errPurgeStalled
+	}
 	if err != nil {
 		s.Fail(err)
 		return

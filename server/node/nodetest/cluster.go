@@ -58,8 +58,9 @@ type Node struct {
 
 	ScheduledJob func(add [][]byte) (*store.Spec, error)
 	RunsStarted  int
-	ClockAhead   int64 // milliseconds
-	Joins        bool  // the node looks for peers when it starts
+	ClockAhead   int64  // milliseconds
+	Joins        bool   // the node looks for peers when it starts
+	OnClock      func() // is called before the node reads its clock; may be nil
 }
 
 // NewCluster returns nodes that know each other.
@@ -105,7 +106,7 @@ func (m *Node) Start(id string, seed uint64) {
 	m.Boot++
 	var err error
 	m.Node, err = node.New(node.Options{
-		ID: id, Shards: 2, Manual: true, Rand: rand.New(rand.NewPCG(seed, m.Boot)).Uint64, Clock: clock.Clock{Now: func() int64 { return m.Cluster.Now + m.ClockAhead }},
+		ID: id, Shards: 2, Manual: true, Rand: rand.New(rand.NewPCG(seed, m.Boot)).Uint64, Clock: clock.Clock{Now: m.now},
 		Await: m.Cluster.await(),
 		ScheduledJob: func(add [][]byte) (*store.Spec, error) {
 			m.RunsStarted++
@@ -126,6 +127,13 @@ func (m *Node) Start(id string, seed uint64) {
 	for _, o := range m.Cluster.Nodes {
 		o.Peers.NoteLink(peers.ParseID(id), m.Boot)
 	}
+}
+
+func (m *Node) now() int64 {
+	if m.OnClock != nil {
+		m.OnClock()
+	}
+	return m.Cluster.Now + m.ClockAhead
 }
 
 // Run lets time pass.

@@ -1,6 +1,8 @@
 package queueing
 
 import (
+	"errors"
+
 	"github.com/disqo/disqo/aof"
 	"github.com/disqo/disqo/server/node/shards"
 	"github.com/disqo/disqo/store"
@@ -8,6 +10,9 @@ import (
 )
 
 // The methods in this file change the middle of a list. They need a TxLock.
+
+// ErrInterrupted says that other nodes may have taken over a list between two steps of a command.
+var ErrInterrupted = errors.New("the leader has stalled or changed during the command, so it may be done only in part; check its keys before you repeat it")
 
 // Insert adds one element in a gap of a list.
 func (qs *Queues) Insert(p *Push, g store.Gap) (waiting int, err error) {
@@ -64,12 +69,14 @@ func (qs *Queues) Rename(from, to []byte) error {
 		return err
 	}
 	qs.shards.RelyOnRemovals(from)
+	began := qs.shards.MarkThaws()
 	jobs := qs.snapshot(from, store.Run{Count: int(moved.Jobs)})
 	err := qs.empty(to, byCommand)
 	if err == nil {
-		err = qs.moveAll(from, to, jobs)
+		err = qs.moveAll(from, to, jobs, began)
 	}
 	if err == nil {
+		qs.shards.NoteRenamed(from)
 		err = qs.SetExpiry(to, expires)
 	}
 	return err
@@ -102,8 +109,8 @@ func (qs *Queues) planRename(from, to []byte, moved, replaced store.Load) error 
 	return err
 }
 
-// moveAll moves the jobs of a snapshot to another list.
-func (qs *Queues) moveAll(from, to []byte, jobs *store.Snapshot) (refused error) {
+// moveAll moves the jobs of a snapshot to another list. began is the moment of the snapshot.
+func (qs *Queues) moveAll(from, to []byte, jobs *store.Snapshot, began shards.ThawMark) (refused error) {
 	m, sh, long := &store.Move{From: from, To: to}, qs.shards.ByQueue(from), qs.shards.IsLong()
 	qs.prepareMove(m)
 	for jobs.Len() > 0 && refused == nil {
@@ -117,6 +124,9 @@ func (qs *Queues) moveAll(from, to []byte, jobs *store.Snapshot) (refused error)
 				target.SetExpiry(now, to, 0, fx)
 			}
 		})
+		if jobs.Disowned() || qs.shards.ThawedSince(began, from) || qs.shards.ThawedSince(began, to) {
+			return ErrInterrupted
+		}
 		refused = shards.FirstError(err, refused)
 	}
 	return refused

@@ -58,6 +58,7 @@ func (qs *Queues) RemoveEqual(name, body []byte, side store.Side, most int) (del
 
 // removeEqualInSteps is RemoveEqual for a long search, or for many matches.
 func (qs *Queues) removeEqualInSteps(name, body []byte, side store.Side, most int) (deleted int, err error) {
+	began := qs.shards.MarkThaws()
 	pauses := qs.shards.BeginLongRead()
 	jobs := qs.snapshot(name, store.Run{Side: side, Count: qs.shards.QueueLen(name)})
 	for done := false; !done; {
@@ -65,6 +66,9 @@ func (qs *Queues) removeEqualInSteps(name, body []byte, side store.Side, most in
 		if pauses && !done {
 			qs.shards.Pause()
 		}
+	}
+	if jobs.Disowned() || qs.shards.ThawedSince(began, name) {
+		return 0, ErrInterrupted
 	}
 	deleted = jobs.Len()
 	by, err := qs.planRemoval(name, deleted)

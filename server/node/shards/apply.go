@@ -276,8 +276,9 @@ func (ss *Shards) prepare(sh *Shard, j *Journal, now int64) {
 		sh.store.Detach()
 	}
 	v := ss.peers.View()
-	sh.store.SetView(v)
-	if v.Minority != sh.minority {
+	if v.Minority == sh.minority {
+		sh.store.SetView(v)
+	} else if !sh.defersThaw {
 		ss.noteMajority(sh, v, now)
 	}
 	if ss.StaysAmple(0) {

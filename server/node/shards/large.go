@@ -38,6 +38,21 @@ func (ss *Shards) KeepOrderFor(queue []byte) {
 	}
 }
 
+// NoteRenamed is called when all jobs have moved out of a queue.
+func (ss *Shards) NoteRenamed(queue []byte) {
+	if ss.IsLarge() && ss.peers.Size() > 1 {
+		ss.txLock.steps.renamed = bytes.Clone(queue)
+	}
+}
+
+// TakeRenamed returns the queue that the current command has renamed, if the other holders hear of that in steps. Otherwise it is nil.
+// Those steps last until the end of the TxLock.
+func (ss *Shards) TakeRenamed() []byte {
+	queue := ss.txLock.steps.renamed
+	ss.txLock.steps.renamed = nil
+	return queue
+}
+
 // endDeferring keeps the jobs that have ended since BeginDeferring. The shard's lock is held.
 func (p *stepping) endDeferring(sh *Shard) {
 	for jobs := range slices.Chunk(sh.store.EndDeferring(), store.StepJobs) {

@@ -69,6 +69,11 @@ func (ss *Shards) TakeRemovals() (rs Removals) {
 	return rs
 }
 
+// RemovalsThawedSince reports whether the shard of one of some Removals has thawed after a moment.
+func (ss *Shards) RemovalsThawedSince(mark ThawMark, rs Removals) bool {
+	return ss.anyThawedSince(mark) && slices.ContainsFunc(rs, func(r *store.Removal) bool { return ss.ThawedSince(mark, []byte(r.Queue())) })
+}
+
 // CheckRemovals drops the first Removals if they are done. When none is left, the reply must still wait for Logged. The error is ErrRemovalStalled.
 func (ss *Shards) CheckRemovals(rs Removals) (left Removals, err error) {
 	for ; len(rs) > 0; rs = rs[1:] {

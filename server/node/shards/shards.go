@@ -61,6 +61,7 @@ type state struct {
 	noEviction      atomic.Bool
 	defrag          defrag
 	long            longWork
+	thaws           atomic.Uint64 // see ThawMark
 }
 
 const maxOrphanAcks = 100_000 // 200 bytes each
@@ -101,6 +102,7 @@ type Shard struct {
 	gate            sync.Mutex // locked by a TxLock, and by those who had to wait for one; taken before mu
 	mu              sync.Mutex
 	txLocked        bool // only the TxLock that has the gate may change the shard; under mu
+	defersThaw      bool // the owner of that TxLock relies on what it has read; under mu
 	store           *store.Shard
 	fx              store.Effects // reused; under mu
 	frame           []byte        // buffer for messages, reused; under mu
@@ -113,6 +115,7 @@ type Shard struct {
 	hasMisplaced    atomic.Bool
 	minority        bool     // that of the view of the last change; under mu
 	verified        bool     // Verify has passed, and nobody has had the store since; under mu
+	thawedIn        ThawMark // the mark just after its last thaw; under mu
 	changedAt       int64    // when the last change began; under mu
 	usedAtMost      int64    // its part of state.usedAtMost; under mu
 	_               [64]byte // keeps the locks of two shards in different cache lines

@@ -35,6 +35,7 @@ type stepping struct {
 	inOrder      bool // it defers no more
 
 	removals Removals // see TakeRemovals
+	renamed  []byte   // see TakeRenamed
 }
 
 // longSteps is how many steps' worth of jobs make work long, if the AOF does not need it to be one batch.

@@ -16,6 +16,7 @@ const AtomicAOFBytes = 32 << 20
 //     two changes, so INFO and the like go on.
 //   - The records of all changes are appended as one batch, and then their messages are posted.
 //   - Waiting consumers get jobs only after the last change.
+//   - The shards do not thaw; see thaw.go.
 //
 // Meanwhile the owner must not wait for anything but space in the AOF. Only one goroutine may use a TxLock, and it can be
 // used again after End. A very long one keeps only its queues; see steps.go.
@@ -119,13 +120,22 @@ func (h *TxLock) awaitSpace(need Reservation) error {
 
 // closeGates takes the shards, and reports whether one of them may have a busy queue.
 func (h *TxLock) closeGates() (mayBeBusy bool) {
+	var frozen []*Shard
 	for _, sh := range h.shards {
 		sh.gate.Lock()
 		sh.mu.Lock()
-		sh.txLocked, mayBeBusy = true, mayBeBusy || sh.store.MayBeBusy()
+		sh.txLocked = true
+		sh.defersThaw = !h.outer.owesThaw(sh)
+		if !sh.defersThaw {
+			frozen = append(frozen, sh)
+		}
+		mayBeBusy = mayBeBusy || sh.store.MayBeBusy()
 		sh.mu.Unlock()
 	}
 	h.journal = h.outer.journal.Load()
+	for _, sh := range frozen { // each change begins with the thaw that is due
+		h.run(&h.outer, sh, nil, func(*store.Shard, int64, *store.Effects) { sh.defersThaw = true })
+	}
 	return mayBeBusy
 }
 
@@ -135,6 +145,7 @@ func (h *TxLock) openGates() {
 	for _, sh := range h.shards {
 		sh.mu.Lock()
 		sh.txLocked = false
+		sh.defersThaw = false
 		sh.mu.Unlock()
 		sh.gate.Unlock()
 	}
@@ -257,6 +268,9 @@ func (h *TxLock) run(ss *Shards, sh, second *Shard, do Change) {
 	defer unlock(sh, second)
 	defer h.keep(&sh.fx)
 	sh.fx.Postpone = !h.serving
+	if h.serving { // consumers must not get jobs that peers have taken over
+		sh.defersThaw = false
+	}
 	var out outcome
 	ss.run(sh, second, h.journal, do, &out)
 	if last := len(h.outcomes) - 1; last >= 0 && out.onlyTimers() {

@@ -99,7 +99,8 @@ type Snapshot struct {
 	queue string
 	jobs  []uint32
 
-	compared, matches int // see Narrow
+	compared, matches int  // see Narrow
+	disowned          bool // see Disowned
 }
 
 // Run is a part of a list or a sorted set: Count jobs from a position on, which counts from Side. Without a
@@ -130,6 +131,9 @@ func (s *Registry) Snapshot(name []byte, runs ...Run) *Snapshot {
 // Len returns how many jobs are left, including those that have left their queue.
 func (p *Snapshot) Len() int { return len(p.jobs) }
 
+// Disowned reports whether a job was skipped that is still in its list, but that another node may have taken over.
+func (p *Snapshot) Disowned() bool { return p.disowned }
+
 // noteArrival is called when a job enters a locked queue. It may have the handle of one that has ended.
 func (s *Registry) noteArrival(q *Queue, h uint32) {
 	switch arrived := s.locks.byName[q.name]; {
@@ -148,6 +152,9 @@ func (s *Registry) isStillQueued(p *Snapshot, h uint32) bool {
 		return false
 	}
 	j := s.Slot(h)
+	if !j.IsOwn() && s.JobQueue(j).name == p.queue && !s.IsDetached(h) {
+		p.disowned = true
+	}
 	return j.State() == table.StateQueued && s.JobQueue(j).name == p.queue && !s.IsDetached(h) && !s.locks.byName[p.queue][h]
 }
 

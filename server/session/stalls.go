@@ -1,0 +1,44 @@
+package session
+
+import (
+	"github.com/disqo/disqo/server/internal/fault"
+	"github.com/disqo/disqo/server/session/route"
+)
+
+// A leader that has stood still or lost its majority takes all elements out of their lists, until it knows that no other node has them.
+// That thaw can come while a command waits for its lists, or between two of its steps. The command must not take the lists for empty then.
+
+const errStalled fault.Reply = "TRYAGAIN the leader has stalled or changed, so the command was not executed"
+
+// enterLeader reports whether this node serves the lists. If so, the caller must call leaveLeader.
+func (s *Session) enterLeader() bool {
+	mark := s.Node.Shards.MarkThaws()
+	if !s.Node.Leader.Enter() {
+		return false
+	}
+	s.atomic.entered = mark
+	return true
+}
+
+func (s *Session) leaveLeader() {
+	s.atomic.entered = 0
+	s.Broker.Node.Leader.Leave()
+}
+
+// hasLostLists reports whether the lists of the transaction lock may lack elements that they had when the command was admitted.
+func (s *Session) hasLostLists() bool {
+	return s.inTxLock() && s.atomic.lock.ThawedSince(s.atomic.entered)
+}
+
+// needsWholeLists reports whether a command of an EXEC is refused after a thaw. Plain additions go on, because they may replace jobs that
+// the EXEC has removed already.
+func needsWholeLists(cmd *Command, args [][]byte) bool {
+	switch cmd.Name {
+	case "lpush", "rpush":
+		return false
+	case "zadd":
+		hasOptions := len(args) != 2+2*len(cmd.Members(args))
+		return hasOptions
+	}
+	return cmd.Lists != route.NoLists || cmd.Forecast.Removes
+}
