@@ -29,7 +29,8 @@ type exportPage struct {
 	entries []search.Entry // in order; the best one for each job
 	lines   []byte
 
-	endedLate bool // the pass findMoved has omitted a further job
+	foundLate bool // a pass after the first has found a further job
+	endedLate bool // such a pass has omitted a further job
 }
 
 func (p *exportPage) step() []byte {
@@ -42,14 +43,21 @@ type findPass uint8
 const (
 	findAll     findPass = iota
 	findMoved            // a job with one holder may have moved between two answers
+	findOmitted          // a job that has turned up late may be new, and stand for one that the export has already
 	findOrigins          // a job that has ended at one node may have been replaced at another, after that one answered
 )
+
+// weakestClaims has the claim below which each pass ignores an entry, so that the passes end while jobs keep moving.
+var weakestClaims = [...]search.Claim{findAll: search.Copy, findMoved: search.Copy, findOmitted: search.Omitted, findOrigins: search.Origin}
 
 func (p *exportPage) fill() error {
 	p.end = search.EndPosition
 	err := p.find(findAll)
 	if err == nil && len(p.nodes) > 1 {
 		err = p.find(findMoved)
+	}
+	if err == nil && p.foundLate {
+		err = p.find(findOmitted)
 	}
 	if err == nil && p.endedLate {
 		err = p.find(findOrigins)
@@ -107,7 +115,7 @@ func (p *exportPage) merge(packed []byte, holder uint16, pass findPass) {
 	known, i := p.entries, 0
 	for ; len(packed) > 0; packed = packed[exportEntrySize:] {
 		e := exportEntryIn(packed, holder)
-		if pass == findOrigins && e.Claim != search.Origin {
+		if e.Claim < weakestClaims[pass] {
 			continue
 		}
 		for i < len(known) && known[i].Compare(&e) < 0 {
@@ -124,15 +132,24 @@ func (p *exportPage) merge(packed []byte, holder uint16, pass findPass) {
 		default:
 			added = append(slices.Grow(added, len(packed)/exportEntrySize), e)
 		}
-		wasOpen := same == nil || same.Claim < search.Omitted
-		if pass == findMoved && e.Claim == search.Omitted && wasOpen {
-			p.endedLate = true
+		if pass != findAll && e.Position < p.end {
+			p.noteLate(&e, same)
 		}
 		if same != nil && e.Outranks(same) {
 			*same = e
 		}
 	}
 	p.insert(added)
+}
+
+// noteLate decides whether an entry of a later pass needs a further one. earlier is the best entry for its job so far, or nil.
+func (p *exportPage) noteLate(e, earlier *search.Entry) {
+	switch e.Claim {
+	case search.Copy, search.Owned:
+		p.foundLate = p.foundLate || earlier == nil
+	case search.Omitted:
+		p.endedLate = p.endedLate || earlier == nil || earlier.Claim < search.Omitted
+	}
 }
 
 // insert adds sorted entries of further jobs.
