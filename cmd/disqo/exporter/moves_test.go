@@ -35,9 +35,12 @@ func TestJobsThatTransactionsMoveAreExportedOnce(t *testing.T) {
 			c.Do("RPUSH", listOf(0, i), elements[i])
 			ids = append(ids, c.Job("jobs", jobs[i], "KEEP", "1"))
 		}
-		round := 0
+		round := -1
 		w := &busyWriter{change: func() {
 			round++
+			if round == 0 { // the header; an element that is popped now may still exist at the first page
+				return
+			}
 			for i, body := range elements {
 				exec(t, c, []string{"LPOP", listOf(round-1, i)}, []string{"ZADD", "set", "1", body})
 				exec(t, c, []string{"ZINCRBY", "set", "1", body}, []string{"RPUSH", "working", body}, []string{"ZREM", "set", body})
