@@ -52,7 +52,7 @@ func (s *Session) Atomically(lists [][]byte, writes bool, do func()) {
 		}
 		defer s.endTxLock()
 		if s.hasLostLists() {
-			s.Fail(errStalled)
+			s.Fail(queueing.ErrStalled)
 			return
 		}
 	}
@@ -340,7 +340,7 @@ func (s *Session) beginLateSpan(t *transaction, span *listSpan) {
 func (s *Session) runBesideLists(span *listSpan, cmd *Command, args [][]byte) {
 	s.atomic.interrupted = s.atomic.interrupted || s.hasLostLists()
 	if s.atomic.interrupted && needsWholeLists(cmd, args) {
-		s.Fail(errStalled)
+		s.Fail(queueing.ErrStalled)
 		return
 	}
 	from := len(s.Reply.B)

@@ -302,6 +302,7 @@ func (s *Session) Push(p *queueing.Push) {
 func (s *Session) AddElements(p *queueing.Push, add func() (waiting int, err error)) {
 	a, at := s.takePendingAdd(len(p.Bodies), true), len(s.Reply.B)
 	p.Adder, p.Replaces = a, p.Replaces || s.atomic.additions.admitted
+	p.Entered = s.EnteredAt()
 	waiting, err := add()
 	if err != nil {
 		s.RefuseList(err)

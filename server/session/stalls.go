@@ -1,14 +1,12 @@
 package session
 
 import (
-	"github.com/disqo/disqo/server/internal/fault"
+	"github.com/disqo/disqo/server/node/shards"
 	"github.com/disqo/disqo/server/session/route"
 )
 
 // A leader that has stood still or lost its majority takes all elements out of their lists, until it knows that no other node has them.
 // That thaw can come while a command waits for its lists, or between two of its steps. The command must not take the lists for empty then.
-
-const errStalled fault.Reply = "TRYAGAIN the leader has stalled or changed, so the command was not executed"
 
 // enterLeader reports whether this node serves the lists. If so, the caller must call leaveLeader.
 func (s *Session) enterLeader() bool {
@@ -23,6 +21,15 @@ func (s *Session) enterLeader() bool {
 func (s *Session) leaveLeader() {
 	s.atomic.entered = 0
 	s.Broker.Node.Leader.Leave()
+}
+
+// EnteredAt returns the moment after which a thaw refuses a command of one change. It is 0 in a transaction lock, which decides for all
+// its changes.
+func (s *Session) EnteredAt() shards.ThawMark {
+	if s.inTxLock() {
+		return 0
+	}
+	return s.atomic.entered
 }
 
 // hasLostLists reports whether the lists of the transaction lock may lack elements that they had when the command was admitted.

@@ -123,6 +123,8 @@ func TestLeaderStallsDuringACommand(t *testing.T) {
 		{"LREM from 0 e", "abcdf", "x"},
 		{"LSET from 1 a", "aacdef", "x"},
 		{"ZREMRANGEBYSCORE from 1 1", "f", "x"},
+		{"ZREM from a b c d e", "f", "x"},
+		{"LPUSHX to a", "abcdef", "ax"},
 		{"QPURGE from STATE queued", "", "x"},
 		{"QPURGE from", "", "x"},
 		{"MULTI,LREM from 1 a,RPUSH to a,LTRIM from 0 1,EXEC", "bc", "xa"},

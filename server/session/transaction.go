@@ -7,6 +7,7 @@ import (
 	"github.com/tidwall/redcon"
 
 	"github.com/disqo/disqo/server/internal/fault"
+	"github.com/disqo/disqo/server/node/queueing"
 	"github.com/disqo/disqo/server/session/route"
 )
 
@@ -160,7 +161,7 @@ func Exec(s *Session, _ [][]byte) {
 		return
 	}
 	if s.hasLostLists() {
-		s.Fail(errStalled)
+		s.Fail(queueing.ErrStalled)
 		return
 	}
 	if len(t.watched) > 0 {

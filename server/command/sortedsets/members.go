@@ -63,6 +63,6 @@ func Rank(from store.Side) func(*session.Session, [][]byte) {
 
 // ZREM set member [member ...]
 func ZRem(s *session.Session, args [][]byte) {
-	removed, err := s.Node.Queues.RemoveMembers(args[1], args[2:], &s.Logged)
+	removed, err := s.Node.Queues.RemoveMembers(args[1], args[2:], s.EnteredAt(), &s.Logged)
 	reply.Removed(s, removed, err)
 }

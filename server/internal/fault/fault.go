@@ -63,6 +63,7 @@ var nodeErrors = []struct{ err, fault error }{
 	{store.ErrBodyGrows, Limit("OOM " + store.ErrBodyGrows.Error())},
 	{rulebook.ErrNoMemoryForGroups, Limit("OOM " + rulebook.ErrNoMemoryForGroups.Error())},
 	{queueing.ErrNoMemoryForOrder, Limit("OOM " + queueing.ErrNoMemoryForOrder.Error())},
+	{queueing.ErrStalled, Reply("TRYAGAIN " + queueing.ErrStalled.Error())},
 	{queueing.ErrInterrupted, Reply("FAILED " + queueing.ErrInterrupted.Error())},
 	{ownercall.ErrOwnerSilent, Reply("TRYAGAIN no node that answers knows the job, and some node does not answer; CLUSTER NODES shows which")},
 	{store.ErrTooManyAcks, Reply("TRYAGAIN " + store.ErrTooManyAcks.Error())},

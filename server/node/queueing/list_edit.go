@@ -11,6 +11,9 @@ import (
 
 // The methods in this file change the middle of a list. They need a TxLock.
 
+// ErrStalled says that other nodes may have taken over a list before the first change of a command.
+var ErrStalled = errors.New("the leader has stalled or changed, so the command was not executed")
+
 // ErrInterrupted says that other nodes may have taken over a list between two steps of a command.
 var ErrInterrupted = errors.New("the leader has stalled or changed during the command, so it may be done only in part; check its keys before you repeat it")
 

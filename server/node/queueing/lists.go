@@ -22,8 +22,9 @@ type Push struct {
 	// Add does, with the id of the last element. Its Adder is called for each element whose copies the producer must wait for.
 	store.Spec
 	Bodies   [][]byte
-	Existing bool      // add nothing if no job is queued
-	Mark     *PushMark // nil unless a follower has forwarded the push
+	Existing bool            // add nothing if no job is queued
+	Mark     *PushMark       // nil unless a follower has forwarded the push
+	Entered  shards.ThawMark // a later thaw refuses a push that depends on the present elements
 }
 
 // Growth is what pushes add to the memory and to the AOF.
@@ -78,6 +79,10 @@ func (qs *Queues) Push(p *Push, logged *shards.AOFPos) (length, waiting int, err
 	}
 	var refused error
 	err = qs.shards.ApplyTo(p.Queue, qs.shards.ByHash(hash), forNew(spec, g.AOFBytes), logged, func(s *store.Shard, now int64, fx *store.Effects) {
+		if p.Existing && qs.shards.AnyThawedSince(p.Entered) {
+			refused = ErrStalled
+			return
+		}
 		length, waiting, refused = s.Push(now, specs, p.Existing, fx)
 	})
 	return length, waiting, shards.FirstError(qs.gate.CountDisk(err), refused)

@@ -39,6 +39,10 @@ func (qs *Queues) AddMembers(p *Push, members []store.Member, how store.Scoring,
 	earlier := qs.earlierAttempt(p.Mark, &members[0].NewID)
 	var refused error
 	err = qs.shards.ApplyTo(p.Queue, qs.shards.ByHash(hash), forNew(&p.Spec, g.AOFBytes), logged, func(s *store.Shard, now int64, fx *store.Effects) {
+		if qs.shards.AnyThawedSince(p.Entered) && how != (store.Scoring{}) {
+			refused = ErrStalled
+			return
+		}
 		r, refused = s.AddMembers(now, &p.Spec, members, how, earlier, fx)
 	})
 	return r, shards.FirstError(qs.gate.CountDisk(err), refused)
@@ -65,11 +69,15 @@ func (qs *Queues) PrepareMembers(name []byte) (refused error) {
 	return refused
 }
 
-// RemoveMembers deletes members of a sorted set in one step, and returns how many it had.
-func (qs *Queues) RemoveMembers(name []byte, members [][]byte, logged *shards.AOFPos) (removed int, err error) {
+// RemoveMembers deletes members of a sorted set in one step, and returns how many it had. A thaw after entered refuses it.
+func (qs *Queues) RemoveMembers(name []byte, members [][]byte, entered shards.ThawMark, logged *shards.AOFPos) (removed int, err error) {
 	var refused error
 	need := shards.Reservation{Bytes: min(len(members)*qs.removalSize(name), shards.AtomicAOFBytes), Class: aof.Urgent}
 	err = qs.shards.ApplyTo(name, qs.shards.ByQueue(name), need, logged, func(s *store.Shard, now int64, fx *store.Effects) {
+		if qs.shards.AnyThawedSince(entered) {
+			refused = ErrStalled
+			return
+		}
 		removed, refused = s.RemoveMembers(now, name, members, fx)
 	})
 	return removed, shards.FirstError(err, refused)

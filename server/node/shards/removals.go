@@ -71,7 +71,7 @@ func (ss *Shards) TakeRemovals() (rs Removals) {
 
 // RemovalsThawedSince reports whether the shard of one of some Removals has thawed after a moment.
 func (ss *Shards) RemovalsThawedSince(mark ThawMark, rs Removals) bool {
-	return ss.anyThawedSince(mark) && slices.ContainsFunc(rs, func(r *store.Removal) bool { return ss.ThawedSince(mark, []byte(r.Queue())) })
+	return ss.AnyThawedSince(mark) && slices.ContainsFunc(rs, func(r *store.Removal) bool { return ss.ThawedSince(mark, []byte(r.Queue())) })
 }
 
 // CheckRemovals drops the first Removals if they are done. When none is left, the reply must still wait for Logged. The error is ErrRemovalStalled.

@@ -17,16 +17,17 @@ type ThawMark uint64
 // MarkThaws returns the present moment.
 func (ss *Shards) MarkThaws() ThawMark { return ThawMark(ss.thaws.Load() + 1) }
 
-func (ss *Shards) anyThawedSince(mark ThawMark) bool { return mark != 0 && mark != ss.MarkThaws() }
+// AnyThawedSince reports whether a shard has thawed after a moment. It takes no lock, so a change may call it.
+func (ss *Shards) AnyThawedSince(mark ThawMark) bool { return mark != 0 && mark != ss.MarkThaws() }
 
 // ThawedSince reports whether the shard of a queue has thawed after a moment.
 func (ss *Shards) ThawedSince(mark ThawMark, queue []byte) bool {
-	return ss.anyThawedSince(mark) && mark.precedesThawOf(ss.ByQueue(queue))
+	return ss.AnyThawedSince(mark) && mark.precedesThawOf(ss.ByQueue(queue))
 }
 
 // ThawedSince reports whether one of the TxLock's shards has thawed after a moment. Only a pause changes the result.
 func (h *TxLock) ThawedSince(mark ThawMark) bool {
-	return h.outer.anyThawedSince(mark) && slices.ContainsFunc(h.shards, mark.precedesThawOf)
+	return h.outer.AnyThawedSince(mark) && slices.ContainsFunc(h.shards, mark.precedesThawOf)
 }
 
 func (mark ThawMark) precedesThawOf(sh *Shard) bool {
