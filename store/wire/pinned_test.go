@@ -52,6 +52,7 @@ func TestPinnedPackets(t *testing.T) {
 		c.Failure = &Failure{At: 13, Crashes: 14, Kicks: 15}
 	})
 	for name, m := range map[string]Message{
+		"REPLJOB provisional":    copyWith(func(c *Copy) { c.Provisional = true }),
 		"REPLJOB reserve":        copyWith(func(c *Copy) { c.Reserve = true }),
 		"REPLJOB without body":   copyWith(func(c *Copy) { c.WithoutBody = true }),
 		"REPLJOB default copies": copyWith(func(c *Copy) { c.Job.DefaultRepl = true }),
@@ -67,6 +68,9 @@ func TestPinnedPackets(t *testing.T) {
 		"UPDATE history":         &Update{ID: id, Attributes: &Attributes{Reason: why, History: history}},
 		"SETACK failure":         &SetAck{ID: id, Holders: plain.Holders, End: &End{Fate: Failed, At: 1, Left: 2, Result: why, Worker: "worker"}},
 		"CLAIMED more":           &Claimed{ID: id, Round: 1, Owner: jobid.ID{2}, More: true},
+		"CLAIMED holding":        &Claimed{ID: id, Round: 1, Owner: jobid.ID{2}, Holding: Holding{Unfinished: true, HasCopy: true, Repl: 3}},
+		"CLAIM reconfirm":        &Claim{ID: id, Round: 1, Queue: []byte("q"), Key: "key", Owner: jobid.ID{2}, Reconfirm: 2},
+		"DROPPED recall":         &Dropped{ID: id, Recall: true, Cutoff: CutoffAfter(5)},
 		"PAUSE of a tube":        &Pause{Queue: []byte("q"), State: 1, At: 2, For: 3, TubeAt: 4},
 		"LIST phase":             &List{Queue: []byte("q"), Tail: 2, Phase: ListReversed},
 		"FINISHED head start": &Finished{
