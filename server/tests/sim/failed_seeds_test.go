@@ -62,6 +62,7 @@ var failedSeeds = []failedGroup{
 	{"a leader counted the pongs of nodes that had forgotten it", Run, []uint64{1798844000001662}},
 	{"a thawed holder ended a takeover by naming an owner that had lost the job", onlyPart((*sim).operate), []uint64{1798872000000133}},
 	{"a NACK that a partition had held up freed the slot of a later delivery", Run, []uint64{1798872000000282}},
+	{"a refused handover came back just before the retry clocks ended, and was announced too late", Run, []uint64{1798909000000011}},
 }
 
 func TestFailedSeeds(t *testing.T) {

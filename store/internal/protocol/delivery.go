@@ -190,6 +190,7 @@ func (s *Shard) enqueue(now int64, h uint32, j *table.Slot, why cause, fx *model
 	if why != byTimer && why <= byNack {
 		c.PreferClient()
 	}
+	overdue := c != nil && c.WaitsForAnswer() // the retry clocks of the other holders are about to end too
 	q := s.PutInQueue(now, h, j)
 	s.reviewPassedExpiry(now, q, fx)
 	if why == byReturn {
@@ -205,7 +206,7 @@ func (s *Shard) enqueue(now int64, h uint32, j *table.Slot, why cause, fx *model
 	case others.Empty(), inPassing && why == byTimer:
 	case why <= byNack && othersMayExpectIt:
 		s.sendQueued(h, others, why != byTimer, fx)
-	case why == byTakeover, why == byMove && s.Requeued(h):
+	case why == byTakeover, why == byMove && s.Requeued(h), why == byMove && overdue:
 		s.sendQueued(h, others, false, fx)
 	case why != byTimer:
 		s.announceSoon(now, h)

@@ -239,3 +239,23 @@ func TestLateRefusalIsNoCopy(t *testing.T) {
 	require.Equal(t, []string{"queued", ""}, m.States(id))
 	require.Equal(t, nodeset.Of(nodeset.Self), a.S.Confirmed(a.S.Handle(&id)))
 }
+
+// A refusal arrives when the holders have begun to ask for the job. They must hear at once that it is back, or one of them queues it too.
+func TestOverdueRefusalIsAnnouncedAtOnce(t *testing.T) {
+	t.Parallel()
+	m := storetest.NewMesh(t, 3)
+	a := m.Nodes[0]
+	id, _ := a.Add(m.Spec("q", "x", 3, 3, 2))
+	m.Pass(10)
+	m.Partition([]int{0, 2}, []int{1})
+	a.Apply(func(s *protocol.Shard) { protocol.HandOverFirst(s, m.Now, s.Lookup([]byte("q")), 1, &a.Fx) })
+	for deadline := m.Now + 3000; !a.S.Copies(a.S.Handle(&id)).WaitsForAnswer(); m.Pass(1) {
+		require.Less(t, m.Now, deadline)
+	}
+	before := m.Sent[wire.KindQueued]
+	a.Apply(func(s *protocol.Shard) {
+		require.NoError(t, s.Receive(m.Now, 1, wire.Wrap(&wire.Refused{ID: id, Handover: 1}), &a.Fx))
+	})
+	require.Equal(t, "queued", m.States(id)[0])
+	require.Greater(t, m.Sent[wire.KindQueued], before)
+}
