@@ -39,9 +39,9 @@ type Claimed struct {
 
 // Holding is what a node has of a job. Version 0.5 ignores it, and sends the zero value.
 type Holding struct {
-	Unfinished bool   // the node does not know that the job has ended; otherwise the other fields are zero
-	HasCopy    bool   // its AOF has a copy that cannot be recalled
-	Repl       uint16 // the job's REPLICATE; 0 if the node does not have the job
+	InDoubt bool   // the node knows neither that the job has ended, nor that it has got all its copies
+	HasCopy bool   // its AOF has a copy that cannot be recalled
+	Repl    uint16 // the job's REPLICATE; 0 if the node does not have the job
 }
 
 // CountedJob returns the job whose copies an answer counts, from the Owner of a Claim and that of its Claimed.
@@ -49,8 +49,8 @@ func CountedJob(asked, named jobid.ID) jobid.ID { return cmp.Or(asked, named) }
 
 // A Holding is in the number of a packet: Repl, and these bits.
 const (
-	holdingUnfinished = 1 << 16
-	holdingHasCopy    = 1 << 17
+	holdingInDoubt = 1 << 16
+	holdingHasCopy = 1 << 17
 )
 
 const (
@@ -68,8 +68,8 @@ func (m *Claimed) pack() packet {
 	flags := bit(m.Owner != none, claimedOwner) | bit(m.Kept, claimedKept) | bit(m.Ended != none, claimedEnded) |
 		bit(m.Freed, claimedFreed) | bit(m.Busy, claimedBusy) | bit(m.Quiet, claimedQuiet) | bit(m.More, claimedMore)
 	p := packet{kind: KindClaimed, id: m.ID, serial: m.Round, otherID: m.Owner, thirdID: m.Ended, flags: flags, number: uint32(m.Repl)}
-	if m.Unfinished {
-		p.number |= holdingUnfinished
+	if m.InDoubt {
+		p.number |= holdingInDoubt
 	}
 	if m.HasCopy {
 		p.number |= holdingHasCopy
@@ -82,6 +82,6 @@ func (p *packet) claimed() *Claimed {
 	return &Claimed{
 		ID: p.id, Round: p.serial, Owner: p.otherID, Kept: p.has(claimedKept), Ended: p.thirdID, Freed: p.has(claimedFreed),
 		Busy: p.has(claimedBusy), Quiet: p.has(claimedQuiet), More: p.has(claimedMore),
-		Holding: Holding{Unfinished: p.number&holdingUnfinished != 0, HasCopy: p.number&holdingHasCopy != 0, Repl: uint16(p.number)},
+		Holding: Holding{InDoubt: p.number&holdingInDoubt != 0, HasCopy: p.number&holdingHasCopy != 0, Repl: uint16(p.number)},
 	}
 }

@@ -68,7 +68,7 @@ func TestPinnedPackets(t *testing.T) {
 		"UPDATE history":         &Update{ID: id, Attributes: &Attributes{Reason: why, History: history}},
 		"SETACK failure":         &SetAck{ID: id, Holders: plain.Holders, End: &End{Fate: Failed, At: 1, Left: 2, Result: why, Worker: "worker"}},
 		"CLAIMED more":           &Claimed{ID: id, Round: 1, Owner: jobid.ID{2}, More: true},
-		"CLAIMED holding":        &Claimed{ID: id, Round: 1, Owner: jobid.ID{2}, Holding: Holding{Unfinished: true, HasCopy: true, Repl: 3}},
+		"CLAIMED holding":        &Claimed{ID: id, Round: 1, Owner: jobid.ID{2}, Holding: Holding{InDoubt: true, HasCopy: true, Repl: 3}},
 		"CLAIM reconfirm":        &Claim{ID: id, Round: 1, Queue: []byte("q"), Key: "key", Owner: jobid.ID{2}, Reconfirm: 2},
 		"DROPPED recall":         &Dropped{ID: id, Recall: true, Cutoff: CutoffAfter(5)},
 		"PAUSE of a tube":        &Pause{Queue: []byte("q"), State: 1, At: 2, For: 3, TubeAt: 4},

@@ -79,7 +79,7 @@ func (r *trial) requireCopies(confirmer *proc) {
 	require.GreaterOrEqual(r.t, holders, 2, "the job is confirmed with too few copies")
 }
 
-// The job whose ID the producer gets has its copies, and runs. Under the majority rule, a cut adds no second job.
+// The job whose ID the producer gets has its copies, and runs. Under the majority rule, only a crash can add a second job.
 func (r *trial) addWithKey(options ...string) {
 	r.arm()
 	id, confirmer := r.repeat(atFollower, slices.Concat([]string{"ADDJOB", "q", "body", "1000", "UNIQUE", "key"}, options)...)
@@ -87,7 +87,7 @@ func (r *trial) addWithKey(options ...string) {
 	r.heal()
 	finished := r.finishJobs()
 	require.Contains(r.t, finished, id, "the confirmed job is lost")
-	if r.majority && r.fault == "cut" {
+	if keptRunning := r.fault == "cut" || r.fault == "freeze"; r.majority && keptRunning {
 		require.Len(r.t, finished, 1)
 	}
 }

@@ -18,6 +18,7 @@ import (
 
 // A node that gets an ADDJOB with a key claims the key: it asks all nodes with a link whether they have a job with it.
 // If nobody has, it adds the job. Nodes without a link are not asked, so each side of a partition may add one. Both run.
+// Under the majority rule, a majority must answer.
 //
 // Two nodes may claim the same key at the same time. Each hears of the other's claim before it can have all answers, and
 // the one with the lower id goes first. The other one waits, and asks again.
@@ -54,8 +55,9 @@ type claim struct {
 	next    []*claim // claims of this node for the same key, which wait for this one
 	before  int      // how many of these came before the answers
 
-	copies   map[jobid.ID]copyCount // of the jobs that the answers of this round have counted
-	giveUpAt int64                  // when the wait for the copies of owner ends; 0: it has not begun
+	copies    map[jobid.ID]copyCount // of the jobs that the answers of this round have counted
+	giveUpAt  int64                  // when the wait for the copies of owner ends; 0: it has not begun
+	refreshed bool                   // a round was repeated because of claimFresh; only once, since the links may be that slow
 }
 
 // question returns the message of the present round.
@@ -85,10 +87,11 @@ type claims struct {
 }
 
 const (
-	claimAgain = 200 // milliseconds until a node is asked again that has not answered
-	claimPause = 5   // milliseconds until a claim is tried again that was not the first; doubles up to claimAgain
-	claimTries = 5   // so often it is tried again if the key was free a moment ago
-	claimSure  = 3   // so often the other nodes must say that another job has the key, unless it is quiet
+	claimAgain = 200  // milliseconds until a node is asked again that has not answered
+	claimPause = 5    // milliseconds until a claim is tried again that was not the first; doubles up to claimAgain
+	claimTries = 5    // so often it is tried again if the key was free a moment ago
+	claimFresh = 1000 // milliseconds for which the answer "free" counts
+	claimSure  = 3    // so often the other nodes must say that another job has the key, unless it is quiet
 )
 
 func newClaims() claims {
@@ -130,8 +133,9 @@ func (s *Shard) keyState(now int64, name unique.Name, but jobid.ID) (k unique.An
 func (s *Shard) addUnique(now int64, spec *model.Spec, fx *model.Effects) (waits bool, err error) {
 	name := unique.Name{Queue: string(spec.Queue), Text: string(spec.Unique)}
 	s.freeDetachedKey(now, name, fx)
-	alone := s.View().Responsive().Empty() || planted.Is(planted.OneSidedKey)
-	if alone && s.claims.first[name] == nil {
+	alone := s.View().Responsive().Empty() && s.quorum() == 1
+	asksNobody := alone || planted.Is(planted.OneSidedKey)
+	if asksNobody && s.claims.first[name] == nil {
 		known := s.keyState(now, name, jobid.ID{})
 		switch id, taken := known.Owner(); {
 		case taken && !s.MayBeDone(now, nodeset.Set{}) && spec.Sync <= 1:
@@ -242,6 +246,11 @@ func (s *Shard) askClaim(now int64, c *claim, fx *model.Effects) {
 		s.endClaim(now, c, s.promise(id), fx)
 	case c.spec.SameLinks && !c.linked.In(c.told):
 		s.endClaim(now, c, ErrLinkLost, fx)
+	case c.told.Len()+1 < s.quorum():
+		s.postponeClaim(now, c)
+	case now-c.began > claimFresh && !c.refreshed: // this node may have been frozen, and its producer gone to another one
+		c.refreshed = true
+		s.claimKey(now, c, fx)
 	default:
 		c.stage, c.due = claimGranted, model.MaxTime
 		fx.Claimed = append(fx.Claimed, model.Claimed{ID: c.spec.ID, Size: c.spec.PutSize(), Reserve: c.spec.Reserve})

@@ -117,3 +117,16 @@ func TestRepeatedPushGetsItsCopies(t *testing.T) {
 	require.Equal(t, map[jobid.ID]error{id: nil}, holder.Added)
 	require.True(t, other.S.Lives(&id))
 }
+
+func TestRepeatedAddOfACompleteJobNeedsNoSilentHolder(t *testing.T) {
+	t.Parallel()
+	m := storetest.NewMesh(t, 3)
+	first := m.Nodes[0].AddUnique(m.Unique("key", 3, 60))
+	m.Pass(10)
+	m.Fail(2)
+	for _, n := range m.Nodes[:2] {
+		again := n.AddUnique(m.Unique("key", 3, 60))
+		m.Pass(10)
+		require.Equal(t, first(), again())
+	}
+}

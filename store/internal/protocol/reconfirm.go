@@ -61,20 +61,31 @@ func (s *Shard) reconfirmForPeer(now int64, id *jobid.ID, sync uint16) {
 func (s *Shard) holdingOf(id *jobid.ID) wire.Holding {
 	if !s.Lives(id) {
 		key := s.Keys().Of(*id)
-		return wire.Holding{Unfinished: key == nil || !key.Ended}
+		return wire.Holding{InDoubt: key == nil || !key.Ended}
 	}
 	h := s.Handle(id)
-	holding := wire.Holding{Unfinished: true, Repl: s.Slot(h).Repl()}
+	holding := wire.Holding{InDoubt: !s.hasMadeAllCopies(h), Repl: s.Slot(h).Repl()}
 	awaitsOrigin := s.HandedOver(h) && s.Copies(h).IsProvisional() && s.Copies(h).Handovers() == 0 // only ENQUEUE lets it run
 	holding.HasCopy = s.Slot(h).State() != table.StateWaitRepl && !awaitsOrigin
 	return holding
+}
+
+// hasMadeAllCopies reports whether this node has had a job confirmed by REPLICATE nodes that are not lost. Then no producer could have been
+// promised more, even if a holder is silent now. Only a node that makes the copies has a SYNC; the others just presume that they exist.
+func (s *Shard) hasMadeAllCopies(h uint32) bool {
+	c := s.Copies(h)
+	if c == nil || c.Sync() == 0 || s.awaited(h) {
+		return false
+	}
+	remaining := s.View().Known.Minus(s.View().Lost).With(nodeset.Self)
+	return s.Confirmed(h).And(remaining).Len() >= int(s.Slot(h).Repl())
 }
 
 // copyCount is what the answers of one round of a claim say about the copies of a job.
 type copyCount struct {
 	holders nodeset.Set
 	repl    uint16 // 0: the nodes have only its key
-	settled bool   // the job has ended, or a node that cannot count copies has it
+	settled bool   // a node has no doubt, or has version 0.5
 }
 
 // add counts what a node has of the job.
@@ -83,7 +94,7 @@ func (count *copyCount) add(node uint16, holding wire.Holding) {
 		count.holders = count.holders.With(node)
 	}
 	count.repl = max(count.repl, holding.Repl)
-	count.settled = count.settled || !holding.Unfinished
+	count.settled = count.settled || !holding.InDoubt
 }
 
 // countCopy notes the answer of another node.
@@ -158,7 +169,7 @@ func (s *Shard) ConfirmPresence(now int64, id *jobid.ID, holders, sync uint16) m
 	h := s.Handle(id)
 	s.makeFirm(h)
 	staysAlone := s.Slot(h).LeaderServes() && s.answering().Empty() // as a push does if all peers are full
-	if holders >= min(sync, s.Slot(h).Repl()) || staysAlone {
+	if holders >= min(sync, s.Slot(h).Repl()) || s.hasMadeAllCopies(h) || staysAlone {
 		return model.Present
 	}
 	s.reconfirmForPeer(now, id, sync)
