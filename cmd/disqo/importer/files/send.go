@@ -140,7 +140,7 @@ func (s *sender) giveUp() {
 }
 
 func (s *sender) leaveStuck() {
-	const reason = "the queue waits for a leader, or for a node to confirm an earlier deletion; " +
+	const reason = "the queue waits for a leader, for a node with memory for a copy, or for a node to confirm an earlier deletion; " +
 		"start or upgrade the missing nodes, or CLUSTER FORGET them"
 	s.counted += s.sent.remove(func(_ int, queue string) bool {
 		if s.stuck[queue] {
