@@ -74,6 +74,9 @@ type Cluster struct {
 	refreshed   time.Time             // see refreshPause
 	overdueFor  int                   // see overdueChecks
 	invited     bool                  // this node is following an invitation
+
+	joined     bool                    // see joined.go
+	rejectedBy map[netip.AddrPort]bool // see noteContact
 }
 
 const inboxMax = 256 // messages that wait for maintain
@@ -86,6 +89,7 @@ func New(o Options) (*Cluster, error) {
 		maintainNow: make(chan struct{}, 1), joinNow: make(chan struct{}, 1), saveNow: make(chan struct{}, 1), inbox: make(chan message, inboxMax),
 		peers: peerTable{}, handshakes: map[string]*handshake{}, encrypted: map[*encryptedLink]struct{}{},
 		savedAddress: o.Identity.bus(), twinHints: make(chan netip.AddrPort, 1), absent: map[string]bool{}, started: time.Now(),
+		rejectedBy: map[netip.AddrPort]bool{},
 	}
 	c.ctx, c.cancel = context.WithCancel(context.Background())
 	endpoints, port, err := c.openSockets()

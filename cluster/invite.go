@@ -62,7 +62,7 @@ func (c *Cluster) handleInvite(m message) {
 	c.invited = true
 	c.wg.Go(func() {
 		c.log.Info("cluster: this node has the address of a missing member, and joins its cluster", "node", m.id, "address", from)
-		c.contactMissing([]netip.AddrPort{from}, map[netip.AddrPort]string{})
+		c.contactMissing([]netip.AddrPort{from}, map[netip.AddrPort]string{}, func(netip.AddrPort, error) {})
 		c.mu.Lock()
 		defer c.mu.Unlock()
 		c.invited = false

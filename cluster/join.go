@@ -3,6 +3,7 @@ package cluster
 import (
 	"math/rand/v2"
 	"net/netip"
+	"slices"
 	"sync"
 	"time"
 )
@@ -26,10 +27,12 @@ func (c *Cluster) joinLoop() {
 	known := map[netip.AddrPort]string{} // which node answered at an address
 	pause := joinPauseMin
 	for c.ctx.Err() == nil && !c.isJoinStopped() {
-		missing := c.missing(targets, known)
+		others := c.otherAddresses(targets, known)
+		missing := slices.DeleteFunc(slices.Clone(others), func(addr netip.AddrPort) bool { return c.isMemberAt(addr, known[addr]) })
 		if len(missing) > 0 {
-			c.contactMissing(missing, known)
+			c.contactMissing(missing, known, c.noteContact)
 		}
+		c.updateJoined(others, known)
 		wait := joinPauseIdle
 		if len(missing) > 0 || c.knowsNobody(targets) {
 			wait = pause
@@ -57,9 +60,8 @@ func (c *Cluster) isJoinStopped() bool {
 	return c.joinStopped
 }
 
-// missing returns the addresses of the targets where no living member is known. This node's own address is not
-// included.
-func (c *Cluster) missing(targets []target, known map[netip.AddrPort]string) (list []netip.AddrPort) {
+// otherAddresses returns the addresses of the targets, except this node's own. It drops outdated addresses from known.
+func (c *Cluster) otherAddresses(targets []target, known map[netip.AddrPort]string) (list []netip.AddrPort) {
 	seen := map[netip.AddrPort]bool{}
 	for _, t := range targets {
 		ips, err := c.lookup(t.host)
@@ -73,7 +75,7 @@ func (c *Cluster) missing(targets []target, known map[netip.AddrPort]string) (li
 				c.warn(addr.String(), "cluster: a node to join is refused; check the address in the join directive", "join", t, "error", err)
 				continue
 			}
-			if !seen[addr] && !c.isOwnAddress(addr) && !c.isMemberAt(addr, known[addr]) {
+			if !seen[addr] && !c.isOwnAddress(addr) {
 				list = append(list, addr)
 			}
 			seen[addr] = true
@@ -92,7 +94,12 @@ func (c *Cluster) missing(targets []target, known map[netip.AddrPort]string) (li
 func (c *Cluster) isMemberAt(addr netip.AddrPort, known string) bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if c.peers.findAt(addr) != "" || known == c.id {
+	return known == c.id || c.isPeerAt(addr, known)
+}
+
+// isPeerAt is like isMemberAt, but this node does not count. The caller holds c.mu.
+func (c *Cluster) isPeerAt(addr netip.AddrPort, known string) bool {
+	if c.peers.findAt(addr) != "" {
 		return true
 	}
 	p := c.peers[known]
@@ -112,8 +119,8 @@ func (c *Cluster) knowsNobody(targets []target) bool {
 	return len(targets) > 0
 }
 
-// contactMissing meets the nodes at the addresses, and stores in known which node answered.
-func (c *Cluster) contactMissing(list []netip.AddrPort, known map[netip.AddrPort]string) {
+// contactMissing meets the nodes at the addresses, and stores in known which node answered. It passes each result to report, under c.mu.
+func (c *Cluster) contactMissing(list []netip.AddrPort, known map[netip.AddrPort]string, report func(netip.AddrPort, error)) {
 	var wg sync.WaitGroup
 	var mu sync.Mutex
 	slots := make(chan struct{}, contactsMax)
@@ -134,6 +141,7 @@ func (c *Cluster) contactMissing(list []netip.AddrPort, known map[netip.AddrPort
 			}
 			c.mu.Lock()
 			defer c.mu.Unlock()
+			report(addr, err)
 			mu.Lock()
 			defer mu.Unlock()
 			for _, id := range h.answeredBy {

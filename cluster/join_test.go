@@ -48,5 +48,5 @@ func TestOwnAddressBehindAPortMapping(t *testing.T) {
 	} {
 		require.Equal(t, want, a.isOwnAddress(addr), addr)
 	}
-	require.Empty(t, a.missing([]target{{"127.0.0.9", 9911, 19911}}, nil), "it does not join itself")
+	require.Empty(t, a.otherAddresses([]target{{"127.0.0.9", 9911, 19911}}, nil), "it does not join itself")
 }

@@ -52,6 +52,7 @@ func (c *Cluster) Reset(hard bool) error {
 	c.isolated, c.joinStopped = true, true
 	c.bus.ignoreGossip.Store(true)
 	c.removed.Store(false)
+	c.joined = false
 	clear(c.absent)
 	c.peers, c.handshakes = peerTable{}, map[string]*handshake{}
 	c.mu.Unlock()

@@ -12,6 +12,7 @@ type savedRoster struct {
 	forgotten, replaced []entry
 	forgottenBy         []removal
 	metEpoch            int64 // see meta
+	joined              bool  // see joined.go
 }
 
 // removal says that a peer has forgotten an epoch of this node.
@@ -27,6 +28,7 @@ const (
 	forgottenByLine = "vars removed-by %s %d %t\n"   // id, epoch, and since 0.5 whether it is binding
 	replacedLine    = "vars replaced %s %d %d\n"     // id, time, epoch
 	metLine         = "vars met %d\n"
+	joinedLine      = "vars joined"
 )
 
 // parse reads a line of nodes.conf, if it is one of these.
@@ -49,6 +51,8 @@ func (r *savedRoster) parse(line string) {
 		r.forgottenBy = append(r.forgottenBy, by)
 	case scan(metLine, &e.epoch) == 1:
 		r.metEpoch = e.epoch
+	case line == joinedLine:
+		r.joined = true
 	}
 }
 
@@ -66,12 +70,15 @@ func (r *savedRoster) format() string {
 	if r.metEpoch != 0 {
 		fmt.Fprintf(&b, metLine, r.metEpoch)
 	}
+	if r.joined {
+		b.WriteString(joinedLine + "\n")
+	}
 	return b.String()
 }
 
 // rosterToSave returns what must be saved. The caller holds c.mu.
 func (c *Cluster) rosterToSave() savedRoster {
-	r := savedRoster{forgotten: c.peers.tombstones(), replaced: c.peers.replacements(), metEpoch: c.metEpoch}
+	r := savedRoster{forgotten: c.peers.tombstones(), replaced: c.peers.replacements(), metEpoch: c.metEpoch, joined: c.joined}
 	for _, id := range slices.Sorted(maps.Keys(c.peers)) {
 		if p := c.peers[id]; p.forgotEpoch != 0 {
 			r.forgottenBy = append(r.forgottenBy, removal{id, p.forgotEpoch, p.binding})
@@ -83,6 +90,7 @@ func (c *Cluster) rosterToSave() savedRoster {
 // restoreRoster is called before Start, when the table has the saved members.
 func (c *Cluster) restoreRoster(r savedRoster) {
 	c.metEpoch, c.epoch = r.metEpoch, max(c.epoch, r.metEpoch+1)
+	c.joined = r.joined
 	for _, e := range r.forgotten {
 		c.peers.setTombstone(e)
 	}

@@ -49,6 +49,6 @@ func TestSaveIsTriedAgain(t *testing.T) {
 		synctest.Wait()
 		text, err := os.ReadFile(path)
 		require.NoError(t, err)
-		require.Equal(t, 2, strings.Count(string(text), "\n"), "%s", text)
+		require.Equal(t, 2, strings.Count(string(text), "connected\n"), "%s", text)
 	})
 }

@@ -40,3 +40,42 @@ func TestRemovedNodeKeepsTheGoodFile(t *testing.T) {
 	servertest.Until(t, "the node knows of its removal", servertest.Timeout, nodes[1].Broker.Cluster.Removed)
 	requireIncomplete(t, nodes[1])
 }
+
+func joinAddress(s *servertest.Server) string {
+	return fmt.Sprint(s.Addr, "@", s.Broker.Cluster.BusPort())
+}
+
+func requireExports(t *testing.T, s *servertest.Server) {
+	t.Helper()
+	code, stderr := call(s, nil, filepath.Join(t.TempDir(), "backup"))
+	require.Zero(t, code, stderr)
+}
+
+func TestUnjoinedGroupKeepsTheGoodFile(t *testing.T) {
+	t.Parallel()
+	const mistyped = "a secret that somebody mistyped.."
+	member := servertest.Start(t, "--cluster-secret", "the secret of the whole cluster..")
+	a := servertest.Start(t, "--cluster-secret", mistyped, "--join", joinAddress(member))
+	b := servertest.Start(t, "--cluster-secret", mistyped, "--join", joinAddress(member), joinAddress(a))
+	c := servertest.Start(t, "--cluster-secret", mistyped, "--join", joinAddress(a))
+	servertest.Whole(t, a.Dial(t), b.Dial(t), c.Dial(t))
+	servertest.Until(t, "the member has rejected a node", servertest.Timeout, func() bool { return len(a.Broker.Cluster.RejectedBy()) > 0 })
+	for _, s := range []*servertest.Server{a, b, c} {
+		requireIncomplete(t, s)
+	}
+}
+
+func TestRetiredAddressesAndLastSurvivor(t *testing.T) {
+	t.Parallel()
+	const retired = "127.0.0.1:1@1"
+	first := servertest.Start(t, "--join", retired)
+	last := servertest.Start(t, "--join", retired, joinAddress(first))
+	servertest.Whole(t, first.Dial(t), last.Dial(t))
+	requireExports(t, first)
+	requireExports(t, last)
+	id := first.Dial(t).Self().ID
+	first.Stop(t)
+	servertest.Replied(t, "+OK\r\n", last.Dial(t).Do("CLUSTER", "FORGET", id))
+	servertest.Until(t, "the node is alone", servertest.Timeout, last.Broker.Unjoined)
+	requireExports(t, last)
+}

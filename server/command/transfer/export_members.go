@@ -2,7 +2,6 @@ package transfer
 
 import (
 	"slices"
-	"time"
 
 	"github.com/disqo/disqo/server/command/fanout"
 	"github.com/disqo/disqo/server/session"
@@ -13,17 +12,14 @@ import (
 // ExportMembersPart is the name of the part that ExportMembers runs.
 const ExportMembersPart = "export-members"
 
-// seedWait is how long after its start an empty node expects to be contacted, if the directive join names only the node itself.
-const seedWait = 15 * time.Second
-
 // unknownNodes returns the ids or addresses of nodes that belong to the cluster, but that this node cannot ask. Only a first page looks
 // for them, because a later change of the members ends the export.
 func unknownNodes(s *session.Session, cursor string) (unknown []string, err error) {
 	if cursor != "0" {
 		return nil, nil
 	}
-	if s.Unjoined() && !isOnlyNode(s) {
-		return s.Config.Get().Join, nil
+	if unreached := s.Cluster.Unreached(s.Node.Shards.Jobs()); len(unreached) > 0 {
+		return unreached, nil
 	}
 	known := append([]string{s.Node.Self.ID()}, s.Node.Peers.IDs()...)
 	q, err := s.BeginFanOut() // not that of the page, because version 0.5 does not answer
@@ -48,16 +44,10 @@ func unknownNodes(s *session.Session, cursor string) (unknown []string, err erro
 	return unknown, nil
 }
 
-// isOnlyNode reports whether a node with the directive join is a cluster by itself.
-func isOnlyNode(s *session.Session) bool {
-	mayBeReplacedSeed := s.Node.Shards.Jobs() == 0 && time.Since(s.Started) < seedWait
-	return !mayBeReplacedSeed && s.Cluster.JoinsOnlyItself()
-}
-
-// ExportMembers is the part "export-members". Its texts are the ids of this node's peers.
+// ExportMembers is the part "export-members". Its texts are the ids of this node's peers, and the addresses that keep it from joining.
 func ExportMembers(s *session.Session, _ [][]byte) {
 	var ids [][]byte
-	for _, id := range s.Node.Peers.IDs() {
+	for _, id := range slices.Concat(s.Node.Peers.IDs(), s.Cluster.RejectedBy()) {
 		ids = append(ids, []byte(id))
 	}
 	fanout.ReplyRecords(s, make([]byte, len(ids)), ids...)
