@@ -15,6 +15,9 @@ const ImportHold = model.ImportHold
 // ExpiredKept is for how long ONEXPIRE dead keeps a job. See [model.ExpiredKept].
 const ExpiredKept = model.ExpiredKept
 
+// Mirror reverses the order of places. See [model.Mirror].
+func Mirror(place int64) int64 { return model.Mirror(place) }
+
 // QueueMode is what an export saves about a queue besides its jobs and settings.
 type QueueMode = queues.Mode
 

@@ -1,8 +1,7 @@
 package dump
 
 import (
-	"math"
-
+	"github.com/disqo/disqo/store"
 	"github.com/disqo/disqo/store/jobkind"
 	"github.com/disqo/disqo/store/wire"
 )
@@ -10,19 +9,16 @@ import (
 // Place returns what orders the jobs of a queue that have the same priority, in nanoseconds.
 func (r *Record) Place() int64 { return r.Created + wire.Yield(r.Yield).Distance() }
 
-// AddMirror is AddNumber for what MirroredPlace reads. first is the earliest Place of the saved elements of a list, and behind is how
-// many of them follow the element of this line.
-func AddMirror(line []byte, first, behind int64) []byte {
-	return AddNumber(AddNumber(line, "at", max(1, first/1e6)), "records", behind)
-}
+// AddShift is AddNumber for an element whose Place must grow by so many nanoseconds to exceed that of the element before it.
+// LINSERT gives elements the same Place and orders them by their IDs, which cannot be mirrored.
+func AddShift(line []byte, shift uint32) []byte { return AddNumber(line, "records", int64(shift)) }
 
-// MirroredPlace returns the Place of an element in a list whose tail is at the other end, or 0 if the record does not say. The saved
-// elements keep their order from left to right there, in whatever order and in however many runs they arrive.
+// MirroredPlace returns the Place of an element in a list whose tail is at the other end, or 0 if it has none.
 func (r *Record) MirroredPlace() int64 {
-	if r.At == 0 || r.At > (math.MaxInt64-r.Records)/1e6 {
+	if r.Kind != jobkind.Element || r.Created == 0 {
 		return 0
 	}
-	return r.At*1e6 + r.Records
+	return max(0, store.Mirror(r.Place())-r.Records)
 }
 
 // Sequence names the jobs that must not overtake each other in an import. After one of them is refused, the later ones are, too.

@@ -19,6 +19,12 @@ type Restored struct {
 	Exempt   bool          // its queue held it under the rules that it has now, so they do not refuse it
 }
 
+// mirrorAxis is the start of 2025, in Unix nanoseconds. It precedes every push, so mirrored elements come before all new ones.
+const mirrorAxis = 1_735_689_600 * 1e9
+
+// Mirror reverses the order of places, and undoes itself. Its axis is fixed, so that the elements of separate imports fit together.
+func Mirror(place int64) int64 { return max(0, 2*mirrorAxis-place) }
+
 // ExpiredKept is for how long ONEXPIRE dead keeps a job after its death, in milliseconds.
 const ExpiredKept = 7 * 24 * 3600_000
 

@@ -240,14 +240,14 @@ func (s *Shard) restoreSlot(now int64, h uint32, spec *model.Spec, fx *model.Eff
 }
 
 // restoreRetention gives a dead job the time that ONEXPIRE dead would still have kept it beyond its TTL. That counts from its death,
-// so the age of the backup would use it up.
+// so the age of the backup would use it up. A longer TTL is no remedy: it would outlast a KICK, and keep the job's key.
+//
+// The true time of death stays if that costs at most a hundredth of the time, as in a move to another cluster.
 func restoreRetention(now int64, j *table.Slot, spec *model.Spec) {
-	switch until := now + min(spec.Restored.DeadLeft, expiredKept); {
-	case until <= j.Expires():
-	case len(spec.Unique) > 0: // a longer TTL would also keep its key, which turns new jobs away
-		spec.Attributes.DiedAt = until - expiredKept
-	default:
-		j.ExpireAt(until)
+	left := min(spec.Restored.DeadLeft, expiredKept)
+	lost := now + left - max(j.Expires(), spec.Attributes.DiedAt+expiredKept)
+	if lost > left/100 {
+		spec.Attributes.DiedAt = now + left - expiredKept
 	}
 }
 

@@ -166,7 +166,7 @@ func (s *Registry) stat(now int64, q *Queue) QueueStat {
 	if q.jobs != nil {
 		st.Len = q.jobs.Len()
 		if h, ok := q.jobs.Oldest(); ok && !st.Sorted { // a member may be meant to wait
-			st.Oldest = s.PlaceOf(h)
+			st.Oldest = s.unmirroredPlace(h)
 		}
 	}
 	if q.imports != nil {
@@ -206,4 +206,13 @@ func (s *Registry) ScanQueueMemory(pos int64, n int, yield func(table.QueueMemor
 		}
 	}
 	return -1, visited
+}
+
+// unmirroredPlace returns the time from which the age of a job counts. An element that an import has mirrored would seem years old.
+func (s *Registry) unmirroredPlace(h uint32) int64 {
+	place := s.PlaceOf(h)
+	if original := model.Mirror(place); original <= s.Added(h) {
+		return max(place, original)
+	}
+	return place
 }

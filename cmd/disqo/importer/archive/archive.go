@@ -36,8 +36,7 @@ type Archive struct {
 	index    index
 	queues   []string
 	warnings []string
-	pauses   []dump.Record // see FullPauses
-	lists    map[listName]*savedList
+	pauses   []dump.Record     // see FullPauses
 	stacks   map[listName]bool // the lists whose consumers take from the tail
 
 	queueNumbers map[string]uint32 // only during Open
@@ -48,7 +47,7 @@ func Open(ctx context.Context, paths []string, o Options) (*Archive, error) {
 	if o.Progress == nil {
 		o.Progress = func(_, _ int64) {}
 	}
-	a := &Archive{options: o, queueNumbers: map[string]uint32{}, lists: map[listName]*savedList{}, stacks: map[listName]bool{}}
+	a := &Archive{options: o, queueNumbers: map[string]uint32{}, stacks: map[listName]bool{}}
 	a.index.latest.numbers = map[subject]uint32{}
 	if err := a.read(ctx, paths); err != nil {
 		return nil, errors.Join(err, a.Close())
@@ -56,7 +55,7 @@ func Open(ctx context.Context, paths []string, o Options) (*Archive, error) {
 	a.queueNumbers = nil
 	a.index.latest.numbers = nil
 	a.index.sort()
-	a.measureLists()
+	a.shiftTies()
 	return a, nil
 }
 
@@ -94,6 +93,9 @@ func (a *Archive) add(r *dump.Record, line span, savedAt int64) {
 		place: r.Place(), savedAt: savedAt, line: line, id: r.ID, queue: queue, file: uint32(len(a.files) - 1), kind: r.Type, stage: stageOf(r),
 		subject: a.index.latest.note(r, a.queues[queue], savedAt, a.index.count), undated: savedAt != 0 && lacksTime(r),
 	}
+	if r.Type == dump.Schedule {
+		l.place = int64(l.subject) // the first definition stays the first, even if its latest record is in the last file
+	}
 	a.noteList(r, &l)
 	a.index.add(l)
 }
@@ -111,7 +113,6 @@ func stageOf(r *dump.Record) dump.Type {
 func (a *Archive) Each(yield func(Entry) error) (err error) {
 	var line []byte
 	ahead := newReadAhead(int(a.index.runs))
-	yielded := map[*savedList]int64{}
 	for _, key := range a.index.order {
 		at := a.index.at(key.number)
 		if line, err = ahead.read(a.files[at.file], at.run, at.line, line); err != nil {
@@ -122,10 +123,8 @@ func (a *Archive) Each(yield func(Entry) error) (err error) {
 				return err
 			}
 		}
-		if at.tail != 0 {
-			list := a.lists[listName{at.queue, at.tail}]
-			line = list.addMirror(line, yielded[list])
-			yielded[list]++
+		if at.shift != 0 {
+			line = dump.AddShift(line, at.shift)
 		}
 		line = append(line, '\n')
 		if err := yield(Entry{at.kind, at.id, a.queues[at.queue], line}); err != nil {

@@ -34,6 +34,7 @@ type location struct {
 	queue, file uint32
 	run         uint32
 	subject     uint32 // see latest.note
+	shift       uint32 // see dump.AddShift
 	kind, stage dump.Type
 	tail        store.Side // of the list of an element, or 0
 	undated     bool       // see lacksTime

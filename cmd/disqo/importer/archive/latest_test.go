@@ -59,3 +59,17 @@ func TestRecordsWithoutTimesGetThoseOfTheLatestExport(t *testing.T) {
 	require.EqualValues(t, 2000, all.of(dump.Schedule, "q")[0].At)
 	require.EqualValues(t, 7*24*3600_000-500, all.of(dump.Job, "q")[0].KeepLeft)
 }
+
+func TestFirstDefinitionOfAScheduleCountsWithItsOwnTime(t *testing.T) {
+	t.Parallel()
+	for definitions, want := range map[string]int64{"ab": 1, "aab": 2, "aba": 3} {
+		var file strings.Builder
+		for i, text := range definitions {
+			file.WriteString(exportAt(i+1, fmt.Sprintf(`{"type":"schedule","queue":"q","name":"n","text":"%c"}`+"\n", text)))
+		}
+		all, _ := load(t, Options{}, save(t, file.String()))
+		first := all.of(dump.Schedule, "q")[0]
+		require.Equal(t, "a", string(first.Text), definitions)
+		require.Equal(t, want, first.At, definitions)
+	}
+}

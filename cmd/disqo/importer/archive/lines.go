@@ -18,7 +18,7 @@ const (
 	restMax = 8 << 20             // all besides the body: enough for a result of 1 MiB in which each byte is escaped
 )
 
-// lineReader reads the lines of a file. One that exceeds its buffer stays on disk until it has ended like a record.
+// lineReader reads the lines of a file. One that exceeds its buffer stays on disk until all but its body has proved valid.
 type lineReader struct {
 	in     *bufio.Reader
 	file   *os.File // has the same bytes as in
@@ -34,8 +34,10 @@ func (r *lineReader) next(ctx context.Context) ([]byte, error) {
 	if !more {
 		return part, err
 	}
-	var o outline
-	err = o.follow(bytes.TrimPrefix(part, []byte(byteOrderMark)))
+	part = bytes.TrimPrefix(part, []byte(byteOrderMark))
+	recordStart := r.offset - int64(len(part))
+	o := outline{offset: recordStart}
+	err = o.follow(part)
 	for more && err == nil {
 		part, more, err = r.readPart()
 		if err == nil {
@@ -47,9 +49,24 @@ func (r *lineReader) next(ctx context.Context) ([]byte, error) {
 		return nil, err
 	case o.opened && !o.closed:
 		return nil, cutShort(dump.ErrCutShort)
+	case o.body > 0:
+		if err := r.checkWithoutBody(recordStart, &o); err != nil {
+			return nil, err
+		}
 	}
 	r.long, err = span{start, int(r.offset - start)}.read(r.file, r.long)
 	return r.long, err
+}
+
+// checkWithoutBody parses the record that was just read as if its body were empty.
+func (r *lineReader) checkWithoutBody(start int64, o *outline) error {
+	before := io.NewSectionReader(r.file, start, o.bodyStart-start)
+	after := io.NewSectionReader(r.file, o.bodyEnd, r.offset-o.bodyEnd)
+	line, err := io.ReadAll(io.MultiReader(before, after))
+	if err != nil {
+		return err
+	}
+	return new(dump.Record).Parse(line)
 }
 
 // readPart reads up to the end of a line or of the buffer.
@@ -80,10 +97,14 @@ type outline struct {
 	inBody            bool   // between the colon after its name and the end of its string
 	text              []byte // the start of the latest string
 	body, rest        int    // bytes
+
+	offset             int64 // of the next byte in the file
+	bodyStart, bodyEnd int64 // the offsets of what is between the body's quotes
 }
 
 func (o *outline) follow(part []byte) error {
 	for _, c := range part {
+		o.offset++
 		switch {
 		case !o.inString:
 			if err := o.followSyntax(c); err != nil {
@@ -110,6 +131,7 @@ func (o *outline) followString(c byte) {
 		o.inBody = false
 	case o.inBody:
 		o.body++
+		o.bodyEnd = o.offset
 	default:
 		o.rest++
 		if len(o.text) <= len("body_base64") {
@@ -138,6 +160,12 @@ func (o *outline) followSyntax(c byte) error {
 	case c == '"':
 		o.inString = true
 		o.text = o.text[:0]
+		if o.inBody {
+			o.bodyStart = o.offset
+			o.bodyEnd = o.offset
+		}
+	case c == ',':
+		o.inBody = false // it was null
 	}
 	return nil
 }

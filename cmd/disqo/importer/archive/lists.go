@@ -13,13 +13,6 @@ type listName struct {
 	tail  store.Side
 }
 
-// savedList describes the elements of a list in the archive.
-type savedList struct {
-	first, last int64 // places
-	length      int64
-	backwards   bool // Each yields them from the last place on
-}
-
 func sideOf(r *dump.Record) store.Side {
 	switch r.Tail {
 	case store.Left.String():
@@ -41,20 +34,18 @@ func (a *Archive) noteList(r *dump.Record, l *location) {
 	}
 }
 
-// measureLists is called when the index is sorted.
-func (a *Archive) measureLists() {
+// shiftTies sets the shifts of the elements. It is called when the index is sorted.
+func (a *Archive) shiftTies() {
+	free := map[listName]int64{} // the first place behind the elements so far
 	for _, key := range a.index.order {
 		l := a.index.at(key.number)
 		if l.tail == 0 {
 			continue
 		}
-		list := a.lists[listName{l.queue, l.tail}]
-		if list == nil {
-			list = &savedList{first: l.place}
-			a.lists[listName{l.queue, l.tail}] = list
-		}
-		list.last = l.place
-		list.length++
+		name := listName{l.queue, l.tail}
+		place := max(l.place, free[name])
+		l.shift = uint32(place - l.place)
+		free[name] = place + 1
 	}
 }
 
@@ -63,39 +54,24 @@ func (a *Archive) measureLists() {
 // A list whose consumers take from its tail is imported from that end on, so that they get the right elements from a part of it, too.
 // That needs places in the broker's past, because it puts other jobs in the order of their arrival.
 func (a *Archive) PrepareLists(now int64) {
-	const day = 24 * 3600 * 1e9
-	positions := map[listName][]int{}
-	for name, list := range a.lists {
-		if ahead := list.first - now; ahead > 0 { // whole days give a repeated import the same result
-			list.first -= (ahead/day + 1) * day
-		}
-		list.backwards = a.stacks[name] && list.last < now
-		if list.backwards {
-			positions[name] = make([]int, 0, list.length)
-		}
-	}
-	if len(positions) == 0 {
+	if len(a.stacks) == 0 {
 		return
 	}
+	positions := map[listName][]int{}
 	order := a.index.order
 	for i, key := range order {
 		l := a.index.at(key.number)
-		if name := (listName{l.queue, l.tail}); positions[name] != nil {
+		if name := (listName{l.queue, l.tail}); l.tail != 0 && a.stacks[name] {
 			positions[name] = append(positions[name], i)
 		}
 	}
 	for _, all := range positions {
+		if last := order[all[len(all)-1]]; last.place >= now {
+			continue
+		}
 		for n, i := range all[:len(all)/2] {
 			k := all[len(all)-1-n]
 			order[i], order[k] = order[k], order[i]
 		}
 	}
-}
-
-// addMirror completes the line of an element, after Each has yielded so many others of the list.
-func (list *savedList) addMirror(line []byte, yielded int64) []byte {
-	if list.backwards {
-		return dump.AddMirror(line, list.first, yielded)
-	}
-	return dump.AddMirror(line, list.first, list.length-1-yielded)
 }

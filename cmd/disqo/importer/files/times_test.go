@@ -1,6 +1,7 @@
 package files
 
 import (
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -52,4 +53,29 @@ func TestDeadJobsKeepTheTimeThatTheyHadLeft(t *testing.T) {
 	require.True(t, exists(kept[1]))
 	advance(2 * time.Hour)
 	servertest.Until(t, "the seven days end", time.Minute, func() bool { return !exists(kept[0]) && !exists(kept[1]) })
+}
+
+func TestDeadJobsKeepTheirOwnTTL(t *testing.T) {
+	for _, age := range []time.Duration{time.Hour, 30 * day} {
+		source := servertest.StartVirtual(t)
+		from := source.Dial(t)
+		run(t, from, "QSET q ONEXPIRE dead TTL 100")
+		ids := []string{from.Job("q", "x"), from.Job("q", "x", "UNIQUE", "k")}
+		run(t, from, "BURY "+ids[0], "BURY "+ids[1])
+		_, c := restoreLater(t, source, age)
+		for _, id := range ids {
+			if age == time.Hour {
+				require.Equal(t, replyField(t, from, "died-at", "SHOW", id, "FULL"), replyField(t, c, "died-at", "SHOW", id, "FULL"))
+			}
+			run(t, from, "KICKJOB "+id)
+			run(t, c, "KICKJOB "+id)
+			require.Equal(t, replyField(t, from, "ttl", "SHOW", id, "FULL"), replyField(t, c, "ttl", "SHOW", id, "FULL"))
+		}
+	}
+}
+
+func replyField(t *testing.T, c *servertest.Client, name string, command ...string) any {
+	fields := servertest.Decode(t, c.Do(command...)).([]any)
+	require.Contains(t, fields, name)
+	return fields[slices.Index(fields, any(name))+1]
 }
