@@ -79,14 +79,15 @@ func (s *Shard) markAcked(now int64, h uint32, j *table.Slot, successor jobid.ID
 	if j.State() == table.StateQueued {
 		s.TakeFromQueue(now, h, j)
 	}
-	if s.Others(h).Empty() || planted.Is(planted.UnsentAck) {
+	others := s.Others(h)
+	if others.Empty() || planted.Is(planted.UnsentAck) {
 		s.passWait(j.ID(), fx.Replacement)
 		s.drop(now, h, fx)
 		return false
 	}
 	c := s.Copies(h)
 	s.Reschedule(h, func() { c.StartCollecting(now, now+2*collectFirst+s.Jitter(), outcome == wire.Gone) })
-	s.SetPending(h, s.Others(h))
+	s.SetPending(h, others)
 	if successor.IsZero() { // MOVED is a removal and an addition in one
 		s.withhold(j.ID(), fx.Replacement, fx)
 	}

@@ -222,10 +222,11 @@ func (s *Shard) onGotJob(now int64, from uint16, m *wire.GotJob, fx *model.Effec
 		}
 		return
 	}
-	if j.Retry() > 0 {
-		s.AddHolders(h, nodeset.Of(from), fx)
-	}
 	wasPending := s.Pending(h).Has(from)
+	if !wasPending && j.Retry() > 0 {
+		s.AddHolders(h, nodeset.Of(from), fx)
+		wasPending = s.Pending(h).Has(from) // a new holder may be
+	}
 	s.Confirm(h, from)
 	c := s.Copies(h)
 	switch {
