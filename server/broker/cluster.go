@@ -72,6 +72,22 @@ func BusPort(cfg *config.Config, clientPort, knownPeers int) (int, error) {
 // Unjoined reports whether the node has the directive join, but knows no other node.
 func (b *Broker) Unjoined() bool { return len(b.Config.Get().Join) > 0 && b.Node.Peers.Size() == 1 }
 
+// Unreached is that of the Cluster, which a broker of a simulation does not have.
+func (b *Broker) Unreached() []string {
+	if b.Cluster == nil {
+		return nil
+	}
+	return b.Cluster.Unreached(b.Node.Shards.Jobs())
+}
+
+// RejectedBy is that of the Cluster, like Unreached.
+func (b *Broker) RejectedBy() []string {
+	if b.Cluster == nil {
+		return nil
+	}
+	return b.Cluster.RejectedBy()
+}
+
 // ErrSecondSecret means that cluster-secret-also is set without cluster-secret.
 var ErrSecondSecret = errors.New("cluster-secret-also is a second secret and encrypts nothing without cluster-secret")
 

@@ -18,7 +18,7 @@ func unknownNodes(s *session.Session, cursor string) (unknown []string, err erro
 	if cursor != "0" {
 		return nil, nil
 	}
-	if unreached := s.Cluster.Unreached(s.Node.Shards.Jobs()); len(unreached) > 0 {
+	if unreached := s.Unreached(); len(unreached) > 0 {
 		return unreached, nil
 	}
 	known := append([]string{s.Node.Self.ID()}, s.Node.Peers.IDs()...)
@@ -47,7 +47,7 @@ func unknownNodes(s *session.Session, cursor string) (unknown []string, err erro
 // ExportMembers is the part "export-members". Its texts are the ids of this node's peers, and the addresses that keep it from joining.
 func ExportMembers(s *session.Session, _ [][]byte) {
 	var ids [][]byte
-	for _, id := range slices.Concat(s.Node.Peers.IDs(), s.Cluster.RejectedBy()) {
+	for _, id := range slices.Concat(s.Node.Peers.IDs(), s.RejectedBy()) {
 		ids = append(ids, []byte(id))
 	}
 	fanout.ReplyRecords(s, make([]byte, len(ids)), ids...)
