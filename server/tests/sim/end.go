@@ -70,6 +70,7 @@ func (s *sim) restartAll() {
 		}
 	}
 	s.waitForLinks()
+	s.waitUntil(takeoverTime, func() bool { return !slices.ContainsFunc(s.procs, (*proc).awaitsLeader) }) // clients of lists wait as well
 	for _, j := range queued {
 		// Nodes that had forgotten each other meet again. So one may hear only now that the job was buried.
 		if s.now < j.expires && !j.deleted && s.violates("hidden", j, !c.isIn(store.Queued, j) && !c.isIn(store.Dead, j)) {

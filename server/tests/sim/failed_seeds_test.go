@@ -63,6 +63,9 @@ var failedSeeds = []failedGroup{
 	{"a thawed holder ended a takeover by naming an owner that had lost the job", onlyPart((*sim).operate), []uint64{1798872000000133}},
 	{"a NACK that a partition had held up freed the slot of a later delivery", Run, []uint64{1798872000000282}},
 	{"a refused handover came back just before the retry clocks ended, and was announced too late", Run, []uint64{1798909000000011}},
+	{"a restarted owner took its job back with low numbers, so a later handover seemed overtaken", onlyPart((*sim).operate), []uint64{1798911000000019}},
+	{"the check after a restart of all nodes did not wait for the leader", Run, []uint64{1798911000000170}},
+	{"a full node was offered only jobs that it could not take", onlyPart((*sim).fillAndDrain), []uint64{1798911000000468}},
 }
 
 func TestFailedSeeds(t *testing.T) {

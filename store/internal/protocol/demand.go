@@ -96,7 +96,7 @@ func (s *Shard) onNeedJobs(now int64, from uint16, m *wire.NeedJobs, fx *model.E
 		count = max(1, q.Len()/2)
 	}
 	for begun := len(fx.Outbox.Buf); count > 0 && q.Len() > 0 && len(fx.Outbox.Buf)-begun < importBytes; count-- {
-		s.handOverFirst(now, q, from, fx)
+		s.handOver(now, s.nextFor(q, from), from, fx)
 	}
 }
 
@@ -182,9 +182,33 @@ func (s *Shard) serveDemand(now int64, q *queues.Queue, fx *model.Effects) {
 		keptHere := n.polls && (own || q.KeepsLast(now) || s.UsedAsList(q))
 		if answers && !keptHere {
 			s.dropDemand(n.node, key)
-			s.handOverFirst(now, q, n.node, fx)
+			s.handOver(now, s.nextFor(q, n.node), n.node, fx)
 		}
 	}
+}
+
+// overtakeMax is how far nextFor looks into a queue.
+const overtakeMax = 256
+
+// nextFor returns the job of a queue for a node whose consumers need one. That is the first one, unless it has come back from a
+// handover and the node is too full for its body. Then a job goes first of which that node has a copy, or it could never make room.
+func (s *Shard) nextFor(q *queues.Queue, to uint16) uint32 {
+	next := q.Queued(0)
+	c := s.Copies(next)
+	cameBack := c != nil && c.Handovers() > 0
+	if !cameBack || !s.View().Full.Has(to) || s.UsedAsList(q) {
+		return next
+	}
+	seen := 0
+	q.ScanQueued(func(h uint32) bool {
+		if s.Confirmed(h).Has(to) {
+			next = h
+			return false
+		}
+		seen++
+		return seen < overtakeMax
+	})
+	return next
 }
 
 // handOverFirst gives the first job of a queue to a node.

@@ -259,3 +259,30 @@ func TestOverdueRefusalIsAnnouncedAtOnce(t *testing.T) {
 	require.Equal(t, "queued", m.States(id)[0])
 	require.Greater(t, m.Sent[wire.KindQueued], before)
 }
+
+// A full node has refused the first job of a queue. It is offered the second one next, of which it has a copy.
+func TestFullNodeGetsAJobThatItHolds(t *testing.T) {
+	t.Parallel()
+	m := storetest.NewMesh(t, 2)
+	a := m.Nodes[0]
+	a.Add(m.Spec("q", "only here", 1, 1, 300))
+	m.Pass(10)
+	a.Add(m.Spec("q", "at both", 2, 2, 300))
+	m.Pass(10)
+	m.Nodes[1].Full = true
+	offered := func() (body string) {
+		a.Apply(func(s *protocol.Shard) {
+			s.View().Full = nodeset.Of(a.NumberOf(1))
+			require.NoError(t, s.Receive(m.Now, a.NumberOf(1), wire.Wrap(&wire.NeedJobs{Queue: []byte("q"), Count: 1}), &a.Fx))
+			if left := s.Lookup([]byte("q")).Queued(0); s.Slot(left).Repl() == 1 {
+				body = "at both"
+			} else {
+				body = "only here"
+			}
+		})
+		m.Pass(10) // it is refused
+		return body
+	}
+	require.Equal(t, "only here", offered())
+	require.Equal(t, "at both", offered())
+}

@@ -204,8 +204,14 @@ func (s *Shard) receiveLocation(now int64, a *announcement, fx *model.Effects) {
 // would count on from there, and seem to be overruled by an old command.
 func (s *Shard) remindOwner(h uint32, a *announcement, fx *model.Effects) {
 	if c := s.Copies(h); a.firstHand() && c.Node() == a.Node && table.FollowsClient(c.Number(), a.Number) {
-		s.send(nodeset.Of(a.Node), &wire.Queued{Location: s.locationOf(h, a.Node, a.Left, s.AttributesWithoutReason(h))}, fx)
+		s.sendLatestNumber(h, a.Left, fx)
 	}
+}
+
+// sendLatestNumber tells the node that this one takes for the owner of a job from which number to count on.
+func (s *Shard) sendLatestNumber(h uint32, left int64, fx *model.Effects) {
+	owner := s.Copies(h).Node()
+	s.send(nodeset.Of(owner), &wire.Queued{Location: s.locationOf(h, owner, left, s.AttributesWithoutReason(h))}, fx)
 }
 
 // recallOwnLease is called when a job is said to be at this node, which may have lost it and know only the copy that the sender has just

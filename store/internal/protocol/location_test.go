@@ -380,3 +380,25 @@ func TestLateConsumerKeepsWorking(t *testing.T) {
 		})
 	}
 }
+
+// A restarted owner takes its own job over. The holders know higher numbers, and must still take the job when it moves on.
+func TestOwnerThatTakesOverCountsOnFromItsOldNumber(t *testing.T) {
+	t.Parallel()
+	m := storetest.NewMesh(t, 3)
+	owner := m.Nodes[0]
+	id, _ := owner.Add(m.Spec("q", "x", 3, 3, 9000))
+	m.Pass(10)
+	for range 6 { // each answer has a higher number
+		m.AskLocation(id, 2, 0)
+		m.Pass(10)
+	}
+	known := m.CopiesAt(id, 2).Number()
+	require.Greater(t, known, uint32(4))
+	setNumber(m.CopiesAt(id, 0), 0)
+	holder := m.Nodes[2]
+	holder.Apply(func(s *protocol.Shard) {
+		require.NoError(t, s.Receive(m.Now, holder.NumberOf(0), wire.Wrap(&wire.WillQueue{ID: id, Takeover: true}), &holder.Fx))
+	})
+	m.Pass(10)
+	require.Equal(t, known, m.CopiesAt(id, 0).Number())
+}

@@ -74,6 +74,10 @@ func (s *Shard) onWillQueue(now int64, from uint16, m *wire.WillQueue, fx *model
 		s.meetRival(now, h, from, m.Number, fx)
 	}
 	c := s.Copies(h)
+	if m.Takeover && c.Node() == from && table.Later(c.Number(), m.Number) {
+		// It has restarted, and takes its own job back. With its low numbers, this node would refuse a later handover as overtaken.
+		s.sendLatestNumber(h, s.Slot(h).RetryMillis(), fx)
+	}
 	atThirdNode := s.atThirdNode(now, c, from)
 	suspectsLoss := m.Audit || m.Takeover
 	switch {
