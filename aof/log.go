@@ -6,6 +6,8 @@ import (
 	"io"
 	"sync"
 	"sync/atomic"
+
+	"github.com/disqo/disqo/aof/waitlock"
 )
 
 // Pos is a position in the AOF: the number of bytes appended since it was opened, with the headers of
@@ -107,9 +109,9 @@ type Log struct {
 	syncing    activity // of the syncer, without the token
 	allocating activity // under allocMu
 
-	dropMu  sync.Mutex // held by Drop, Thin, Image, Backup and by stopping
-	allocMu sync.Mutex // held while segments are made
-	syncMu  sync.Mutex // held while the head is synced or replaced
+	dropMu  waitlock.Mutex // held by Drop, Thin, Image, Backup and by stopping
+	allocMu waitlock.Mutex // held while segments are made
+	syncMu  waitlock.Mutex // held while the head is synced or replaced
 
 	wakeAllocator, wakeSyncer chan struct{}
 	hurrySyncer               chan struct{} // see hurryIfAwaited

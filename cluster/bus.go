@@ -13,6 +13,7 @@ import (
 	"github.com/hashicorp/memberlist"
 
 	"github.com/disqo/disqo/cluster/admission"
+	"github.com/disqo/disqo/cluster/network"
 	"github.com/disqo/disqo/cluster/socket"
 )
 
@@ -52,6 +53,7 @@ func isGossip(first byte) bool { return first <= byteGossip || first == byteLabe
 
 // bus holds the sockets on which nodes talk to each other. It stays open when memberlist is restarted.
 type bus struct {
+	network   network.Network
 	endpoints []endpoint
 	port      int
 	log       *slog.Logger
@@ -63,8 +65,6 @@ type bus struct {
 
 	encrypt   func(ctx context.Context, nc net.Conn, first byte) (net.Conn, error) // prepares an inbound link: does the TLS handshake, if links are encrypted
 	onRefused func(nc net.Conn, err error)                                         // called if encrypt fails
-
-	connect func(ctx context.Context, from netip.Addr, to netip.AddrPort) (net.Conn, error) // from is invalid if any local address will do
 
 	ctx            context.Context // ends when the bus is closed
 	cancel         context.CancelFunc
@@ -189,7 +189,7 @@ func (b *bus) dispatch(nc net.Conn) {
 }
 
 // receive hands gossip packets to memberlist.
-func (b *bus) receive(udp packets) {
+func (b *bus) receive(udp network.PacketConn) {
 	buf := make([]byte, packetBytesMax)
 	for {
 		n, from, err := udp.ReadFromUDPAddrPort(buf)
@@ -245,19 +245,10 @@ func (b *bus) dial(ctx context.Context, to netip.AddrPort) (net.Conn, error) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	defer context.AfterFunc(b.ctx, cancel)()
-	nc, err := b.connect(ctx, boundAddressFor(b.endpoints, to.Addr()), to)
+	nc, err := b.network.Dial(ctx, boundAddressFor(b.endpoints, to.Addr()), to)
 	if err != nil {
 		return nil, err
 	}
 	b.onOwnAddress(admission.Host(nc.LocalAddr()))
 	return nc, nil
-}
-
-// connect opens a TCP connection.
-func connect(ctx context.Context, from netip.Addr, to netip.AddrPort) (net.Conn, error) {
-	var d net.Dialer
-	if from.IsValid() {
-		d.LocalAddr = net.TCPAddrFromAddrPort(netip.AddrPortFrom(from, 0))
-	}
-	return d.DialContext(ctx, "tcp", to.String())
 }

@@ -7,17 +7,15 @@ import (
 	"net"
 	"net/netip"
 	"slices"
-	"strconv"
 	"syscall"
 	"time"
 
 	"github.com/disqo/disqo/aof/errno"
-	"github.com/disqo/disqo/cluster/bind"
+	"github.com/disqo/disqo/cluster/network"
 )
 
 const (
-	portTries      = 50      // a free port must be free for TCP and for UDP
-	udpBufferBytes = 2 << 20 // requested from the kernel, for bursts of gossip
+	portTries      = 50 // a free port must be free for TCP and for UDP
 	bindLookupTime = 5 * time.Second
 )
 
@@ -25,14 +23,7 @@ const (
 type endpoint struct {
 	ip  netip.Addr // invalid = all addresses
 	tcp net.Listener
-	udp packets
-}
-
-// packets is the part of *net.UDPConn that the bus uses. Tests replace it.
-type packets interface {
-	ReadFromUDPAddrPort(b []byte) (int, netip.AddrPort, error)
-	WriteToUDPAddrPort(b []byte, to netip.AddrPort) (int, error)
-	Close() error
+	udp network.PacketConn
 }
 
 func (d endpoint) close() {
@@ -41,14 +32,14 @@ func (d endpoint) close() {
 }
 
 // openEndpoints listens on all addresses with one port. Port 0 picks a port that is free on all of them.
-func openEndpoints(addrs []netip.Addr, port int) ([]endpoint, int, error) {
+func openEndpoints(n network.Network, addrs []netip.Addr, port int) ([]endpoint, int, error) {
 	tries := 1
 	if port == 0 {
 		tries = portTries
 	}
 	var err error
 	for range tries {
-		endpoints, p, e := tryOpenEndpoints(addrs, port)
+		endpoints, p, e := tryOpenEndpoints(n, addrs, port)
 		if e == nil {
 			return endpoints, p, nil
 		}
@@ -60,7 +51,7 @@ func openEndpoints(addrs []netip.Addr, port int) ([]endpoint, int, error) {
 	return nil, 0, fmt.Errorf("cluster bus: %w", err)
 }
 
-func tryOpenEndpoints(addrs []netip.Addr, port int) (endpoints []endpoint, _ int, err error) {
+func tryOpenEndpoints(n network.Network, addrs []netip.Addr, port int) (endpoints []endpoint, _ int, err error) {
 	defer func() {
 		if err != nil {
 			for _, d := range endpoints {
@@ -73,22 +64,19 @@ func tryOpenEndpoints(addrs []netip.Addr, port int) (endpoints []endpoint, _ int
 		if ip.IsValid() {
 			host = ip.String()
 		}
-		l, err := net.Listen(bind.Network("tcp", host), net.JoinHostPort(host, strconv.Itoa(port)))
+		tcp, err := n.Listen(host, port)
 		if err != nil {
 			if len(endpoints) > 0 && isOptional(ip, err) {
 				continue
 			}
 			return endpoints, 0, err
 		}
-		tcp := l.(*net.TCPListener)
 		port = tcp.Addr().(*net.TCPAddr).Port
-		u, err := net.ListenPacket(bind.Network("udp", host), net.JoinHostPort(host, strconv.Itoa(port)))
+		udp, err := n.ListenPacket(host, port)
 		if err != nil {
 			_ = tcp.Close()
 			return endpoints, 0, err
 		}
-		udp := u.(*net.UDPConn)
-		_ = udp.SetReadBuffer(udpBufferBytes) // a smaller buffer works, too
 		endpoints = append(endpoints, endpoint{ip, tcp, udp})
 	}
 	return endpoints, port, nil
@@ -100,7 +88,7 @@ func isOptional(ip netip.Addr, err error) bool {
 }
 
 // bindAddrs returns the addresses to listen on. An invalid address stands for all addresses.
-func bindAddrs(hosts []string, loopbackOnly bool, log *slog.Logger) ([]netip.Addr, error) {
+func bindAddrs(n network.Network, hosts []string, loopbackOnly bool, log *slog.Logger) ([]netip.Addr, error) {
 	var addrs []netip.Addr
 	for _, host := range hosts {
 		if ip, err := netip.ParseAddr(host); err == nil {
@@ -108,7 +96,7 @@ func bindAddrs(hosts []string, loopbackOnly bool, log *slog.Logger) ([]netip.Add
 			continue
 		}
 		ctx, cancel := context.WithTimeout(context.Background(), bindLookupTime)
-		ips, err := net.DefaultResolver.LookupNetIP(ctx, "ip", host)
+		ips, err := n.Lookup(ctx, host)
 		cancel()
 		if err != nil {
 			return nil, fmt.Errorf("cluster bus: bind %s: %w", host, err)

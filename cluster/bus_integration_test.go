@@ -90,7 +90,6 @@ func TestPendingConnectionsAreBounded(t *testing.T) {
 
 // The address in a link's hello is used until gossip reports another one.
 func TestHeard(t *testing.T) {
-	t.Parallel()
 	if netnstest.Delegate(t) {
 		return
 	}
@@ -113,7 +112,6 @@ func TestHeard(t *testing.T) {
 
 // If it is allowed without a secret, the bus listens on all addresses.
 func TestListenOnAllAddresses(t *testing.T) {
-	t.Parallel()
 	if netnstest.Delegate(t) {
 		return
 	}

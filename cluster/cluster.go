@@ -14,7 +14,9 @@ import (
 
 	"github.com/hashicorp/memberlist"
 
+	"github.com/disqo/disqo/aof/waitlock"
 	"github.com/disqo/disqo/cluster/admission"
+	"github.com/disqo/disqo/cluster/network"
 )
 
 // Cluster is this node's view of the cluster. Safe for concurrent use.
@@ -50,9 +52,9 @@ type Cluster struct {
 
 	// Locks are taken in this order: restartMu, saveMu, announceMu, memberlist's own lock, mu. Nothing blocks while mu is
 	// held.
-	restartMu  sync.Mutex // held while gossip is replaced
-	saveMu     sync.Mutex // keeps an older state from overwriting a newer one
-	announceMu sync.Mutex
+	restartMu  waitlock.Mutex // held while gossip is replaced
+	saveMu     sync.Mutex     // keeps an older state from overwriting a newer one
+	announceMu waitlock.Mutex
 	gossip     atomic.Pointer[gossip]
 
 	mu          sync.Mutex
@@ -84,6 +86,7 @@ const inboxMax = 256 // messages that wait for maintain
 // New opens the sockets of the bus. It sends nothing before Start. The caller must call Close, even if Start is never
 // called.
 func New(o Options) (*Cluster, error) {
+	o.Network = network.OrSystem(o.Network)
 	c := &Cluster{
 		o: o, log: o.Log, lines: admission.NewLines(o.Log), id: o.Identity.ID(), leaving: o.Identity.Leaving(), epoch: time.Now().UnixMilli(),
 		maintainNow: make(chan struct{}, 1), joinNow: make(chan struct{}, 1), saveNow: make(chan struct{}, 1), inbox: make(chan message, inboxMax),
@@ -98,9 +101,10 @@ func New(o Options) (*Cluster, error) {
 		return nil, err
 	}
 	c.bus = &bus{
-		endpoints: endpoints, port: port, log: c.log, plainGossip: c.keyring == nil, firstBytesTime: firstBytesTime, ctx: c.ctx, cancel: c.cancel,
+		network: o.Network, endpoints: endpoints, port: port, log: c.log,
+		plainGossip: c.keyring == nil, firstBytesTime: firstBytesTime, ctx: c.ctx, cancel: c.cancel,
 		onLink: o.OnLink, onOwnAddress: c.learnOwnAddress, onRefused: c.reportRefused,
-		encrypt: c.encryptAccepted, checkAddress: c.checkAddress, connect: connect,
+		encrypt: c.encryptAccepted, checkAddress: c.checkAddress,
 	}
 	c.setConfiguredAddress()
 	now := c.now()
@@ -131,11 +135,11 @@ func (c *Cluster) openSockets() ([]endpoint, int, error) {
 	if c.o.BusPort == NoBus {
 		return nil, 0, nil
 	}
-	addrs, err := bindAddrs(c.o.Bind, c.o.LoopbackOnly, c.log)
+	addrs, err := bindAddrs(c.o.Network, c.o.Bind, c.o.LoopbackOnly, c.log)
 	if err != nil {
 		return nil, 0, err
 	}
-	return openEndpoints(addrs, c.o.BusPort)
+	return openEndpoints(c.o.Network, addrs, c.o.BusPort)
 }
 
 // Start contacts the nodes in nodes.conf and in Options.Join, and begins to accept connections. After an error, only

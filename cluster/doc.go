@@ -25,6 +25,6 @@
 //   - credentials.go, secure.go: what is made of cluster-secret, and encrypted links
 //   - message_check.go, length_check.go, memberlist_log.go: protection from unknown hosts
 //
-// Packages verdict, quorum, election, skew and rendezvous make decisions about the members, without I/O. Packages admission, bind and
-// socket serve all ports of a node.
+// Packages verdict, quorum, election, skew and rendezvous make decisions about the members, without I/O. Packages admission, bind,
+// network and socket serve all ports of a node. Package memnet is a network for tests.
 package cluster

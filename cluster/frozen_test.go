@@ -60,7 +60,6 @@ func runNode(dir string) error {
 
 // A node whose process is stopped for long fails. It is back soon after the process continues.
 func TestFrozen(t *testing.T) {
-	t.Parallel()
 	cmd := exec.CommandContext(t.Context(), os.Args[0])
 	cmd.Env = append(os.Environ(), frozenEnv+"="+t.TempDir())
 	cmd.Stderr = os.Stderr

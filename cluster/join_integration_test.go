@@ -3,7 +3,6 @@
 package cluster
 
 import (
-	"context"
 	"errors"
 	"net/netip"
 	"sync/atomic"
@@ -17,7 +16,6 @@ import (
 
 // If the node's address has disappeared from the interfaces, the one that leads to the other nodes replaces it.
 func TestAddressLeavesTheInterfaces(t *testing.T) {
-	t.Parallel()
 	if netnstest.Delegate(t) {
 		return
 	}
@@ -44,7 +42,7 @@ func TestJoinByName(t *testing.T) {
 		n := newHastyNode(t, func(o *Options) {
 			o.Bind, o.BusPort = []string{loopback(byte(50 + i)).String()}, port
 			o.Join = []string{"nobody.example:7711@" + itoa(port), "disqo.example:7711@" + itoa(port)}
-			o.Resolve = func(_ context.Context, host string) (list []netip.Addr, err error) {
+			o.Network = withNames(func(host string) (list []netip.Addr, err error) {
 				lookups.Add(1)
 				if host != "disqo.example" || known.Load() == 0 {
 					return nil, errors.New("no such host")
@@ -53,7 +51,7 @@ func TestJoinByName(t *testing.T) {
 					list = append(list, loopback(byte(50+i)))
 				}
 				return append(list, loopback(59)), nil
-			}
+			})
 		})
 		return n.start()
 	}
@@ -76,7 +74,6 @@ func TestJoinByName(t *testing.T) {
 }
 
 func TestJoinIsRefusedFarAway(t *testing.T) {
-	t.Parallel()
 	if netnstest.Delegate(t) {
 		return
 	}

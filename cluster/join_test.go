@@ -1,7 +1,6 @@
 package cluster
 
 import (
-	"context"
 	"net/netip"
 	"sync/atomic"
 	"testing"
@@ -16,7 +15,7 @@ func TestAdvertise(t *testing.T) {
 	ip.Store(loopback(1))
 	a := startNode(t, func(o *Options) {
 		o.Advertise, o.AdvertisePort = "db.example", 4711
-		o.Resolve = func(context.Context, string) ([]netip.Addr, error) { return []netip.Addr{ip.Load().(netip.Addr)}, nil }
+		o.Network = withNames(func(string) ([]netip.Addr, error) { return []netip.Addr{ip.Load().(netip.Addr)}, nil })
 	})
 	b := startNode(t, func(o *Options) { o.Advertise = "127.0.0.1" })
 	require.Equal(t, "127.0.0.1", b.Members()[0].Host)

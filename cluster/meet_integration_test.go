@@ -3,7 +3,6 @@
 package cluster
 
 import (
-	"context"
 	"errors"
 	"net"
 	"net/netip"
@@ -40,18 +39,17 @@ func TestMeetNobody(t *testing.T) {
 
 // A host name stands for all its addresses.
 func TestMeetByName(t *testing.T) {
-	t.Parallel()
 	if netnstest.Delegate(t) {
 		return
 	}
 	b := startHastyNode(t, nil)
 	a := startHastyNode(t, func(o *Options) {
-		o.Resolve = func(_ context.Context, host string) ([]netip.Addr, error) {
+		o.Network = withNames(func(host string) ([]netip.Addr, error) {
 			if host != "disqo.example" {
 				return nil, errors.New("no such host")
 			}
 			return []netip.Addr{netip.MustParseAddr("10.9.8.7"), loopback(1)}, nil
-		}
+		})
 	})
 	require.NoError(t, a.Meet("disqo.example", 7711, b.BusPort()))
 	eventually(t, "met", func() bool { return meshed([]*testNode{a, b}) })

@@ -1,13 +1,13 @@
 package cluster
 
 import (
-	"context"
 	"crypto/tls"
 	"errors"
 	"log/slog"
 	"net"
-	"net/netip"
 	"time"
+
+	"github.com/disqo/disqo/cluster/network"
 )
 
 var (
@@ -62,6 +62,6 @@ type Options struct {
 	// Links returns the TLS configuration for links, see LinkTLS, and replaces the one made of Secret. If Links is
 	// nil, the one made of Secret is used.
 	Links func() *tls.Config
-	// Resolve returns the addresses of a host name. If it is nil, the system's resolver is used.
-	Resolve func(ctx context.Context, host string) ([]netip.Addr, error)
+	// Network opens the sockets and looks up names. If it is nil, that of the system is used.
+	Network network.Network
 }

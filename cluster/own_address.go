@@ -3,7 +3,6 @@ package cluster
 import (
 	"context"
 	"fmt"
-	"net"
 	"net/netip"
 	"slices"
 	"time"
@@ -81,20 +80,15 @@ func (c *Cluster) findOwnAddress(to netip.AddrPort) {
 	if known {
 		return
 	}
-	c.learnOwnAddress(ownAddressFor(c.bus.endpoints, to))
+	c.learnOwnAddress(c.ownAddressFor(to))
 }
 
 // ownAddressFor returns the local address for packets to another node. It is invalid if there is none.
-func ownAddressFor(endpoints []endpoint, to netip.AddrPort) netip.Addr {
-	if ip := boundAddressFor(endpoints, to.Addr()); ip.IsValid() {
+func (c *Cluster) ownAddressFor(to netip.AddrPort) netip.Addr {
+	if ip := boundAddressFor(c.bus.endpoints, to.Addr()); ip.IsValid() {
 		return ip
 	}
-	nc, err := net.DialUDP("udp", nil, net.UDPAddrFromAddrPort(to))
-	if err != nil {
-		return netip.Addr{}
-	}
-	defer func() { _ = nc.Close() }()
-	return nc.LocalAddr().(*net.UDPAddr).AddrPort().Addr().Unmap()
+	return c.o.Network.SourceFor(to)
 }
 
 // checkOwnAddress replaces this node's address if the host does not have it any more. For example, a container may
@@ -109,11 +103,11 @@ func (c *Cluster) checkOwnAddress() {
 		}
 	}
 	c.mu.Unlock()
-	if fixed || !ip.IsValid() || ip.IsLoopback() || slices.Contains(interfaces(), ip) {
+	if fixed || !ip.IsValid() || ip.IsLoopback() || slices.Contains(c.o.Network.Addresses(), ip) {
 		return
 	}
 	for _, to := range others {
-		if got := ownAddressFor(c.bus.endpoints, to); got.IsValid() && !got.IsLoopback() {
+		if got := c.ownAddressFor(to); got.IsValid() && !got.IsLoopback() {
 			c.setOwnAddress(got)
 			return
 		}
@@ -162,15 +156,9 @@ func (c *Cluster) lookup(host string) ([]netip.Addr, error) {
 	if ip, err := netip.ParseAddr(host); err == nil {
 		return []netip.Addr{ip.Unmap()}, nil
 	}
-	resolve := c.o.Resolve
-	if resolve == nil {
-		resolve = func(ctx context.Context, host string) ([]netip.Addr, error) {
-			return net.DefaultResolver.LookupNetIP(ctx, "ip", host)
-		}
-	}
 	ctx, cancel := context.WithTimeout(c.ctx, lookupTime)
 	defer cancel()
-	found, err := resolve(ctx, host)
+	found, err := c.o.Network.Lookup(ctx, host)
 	if err != nil {
 		return nil, err
 	}
@@ -181,19 +169,6 @@ func (c *Cluster) lookup(host string) ([]netip.Addr, error) {
 	slices.SortFunc(ips, netip.Addr.Compare)
 	ips = slices.Compact(ips)
 	return ips[:min(len(ips), addressesMax)], nil
-}
-
-// interfaces returns the addresses of this host.
-func interfaces() (ips []netip.Addr) {
-	addrs, _ := net.InterfaceAddrs() // after an error, no address counts as this host's
-	for _, a := range addrs {
-		if n, ok := a.(*net.IPNet); ok {
-			if ip, ok := netip.AddrFromSlice(n.IP); ok {
-				ips = append(ips, ip.Unmap())
-			}
-		}
-	}
-	return ips
 }
 
 // isOwnAddress reports whether this node's bus is at an address: the one that others are told, or one that it listens
@@ -214,5 +189,5 @@ func (c *Cluster) isOwnAddress(addr netip.AddrPort) bool {
 			}
 		}
 	}
-	return !bound && (addr.Addr().IsLoopback() || slices.Contains(interfaces(), addr.Addr()))
+	return !bound && (addr.Addr().IsLoopback() || slices.Contains(c.o.Network.Addresses(), addr.Addr()))
 }

@@ -15,28 +15,36 @@ import (
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
+
+	"github.com/disqo/disqo/cluster/memnet"
 )
 
 const (
-	scaleTimeout = 15 * time.Second // cluster-node-timeout, the default
+	scaleTimeout = 15 * time.Second        // cluster-node-timeout, the default
+	scaleDelay   = 1500 * time.Microsecond // of each message, one way
 	scalePort    = 17711
 	scaleTries   = 3                    // of each kind
 	scaleSeeds   = 3                    // nodes that the others join
 	scaleLook    = 5 * time.Millisecond // between two looks at what the nodes know
 )
 
-// simCluster is many nodes in one test with virtual time. They use all of this package except nodes.conf and sockets.
+// simCluster is many nodes in one test with virtual time. They use all of this package except nodes.conf.
 type simCluster struct {
 	t     *testing.T
-	net   *simNet
+	net   *memnet.Network
 	dir   string
 	log   logBuffer
 	nodes []*Cluster
-	hosts []*simHost
+	hosts []*memnet.Host
+
+	mu   sync.Mutex
+	sent traffic
 }
 
 func newSimCluster(t *testing.T, dir string) *simCluster {
-	return &simCluster{t: t, dir: dir, net: &simNet{hosts: map[netip.AddrPort]*simHost{}}}
+	s := &simCluster{t: t, dir: dir, net: memnet.New(scaleDelay)}
+	s.net.Watch(s.note)
+	return s
 }
 
 // add starts a node that joins the first ones.
@@ -45,9 +53,10 @@ func (s *simCluster) add() *Cluster {
 	at := func(i int) netip.AddrPort {
 		return netip.AddrPortFrom(netip.AddrFrom4([4]byte{10, byte(i >> 16), byte(i >> 8), byte(i)}), scalePort)
 	}
+	h := s.net.Host(at(i).Addr())
 	o := Options{
 		Identity: &Identity{path: filepath.Join(s.dir, fmt.Sprint(i)), self: Member{ID: newID(), Self: true}},
-		Bind:     []string{"127.0.0.1"}, Advertise: at(i).Addr().String(), ClientPort: 7711, Secret: "secret", Name: "scale",
+		Network:  h, BusPort: scalePort, Advertise: at(i).Addr().String(), ClientPort: 7711, Secret: "secret", Name: "scale",
 		NodeTimeout: func() time.Duration { return scaleTimeout },
 		Log:         slog.New(slog.NewTextHandler(&s.log, &slog.HandlerOptions{Level: slog.LevelWarn})),
 	}
@@ -56,11 +65,6 @@ func (s *simCluster) add() *Cluster {
 	}
 	c, err := New(o)
 	require.NoError(s.t, err)
-	for _, d := range c.bus.endpoints {
-		d.close()
-	}
-	h := s.net.host(at(i))
-	c.bus.endpoints, c.bus.port, c.bus.connect = []endpoint{h.door()}, scalePort, h.connect
 	c.bus.start()
 	c.restartMu.Lock()
 	require.NoError(s.t, c.restartGossip())
@@ -73,14 +77,18 @@ func (s *simCluster) add() *Cluster {
 
 // kill stops a node without telling the others.
 func (s *simCluster) kill(i int) {
-	s.hosts[i].down.Store(true)
+	for _, other := range s.hosts {
+		s.net.Block(other.IP(), s.hosts[i].IP())
+	}
+	s.hosts[i].Kill()
 	s.nodes[i].Close()
 }
 
 // closeAll stops all nodes.
 func (s *simCluster) closeAll() {
 	for i := range s.nodes {
-		s.kill(i)
+		s.hosts[i].Kill()
+		s.nodes[i].Close()
 	}
 	time.Sleep(time.Minute) // for the last goroutines of memberlist
 }
@@ -134,11 +142,25 @@ func (s *simCluster) waitAll(start time.Time, nodes []*Cluster, seen func(c *Clu
 	return spread{}
 }
 
-// traffic is what the nodes have sent.
+// traffic is what the nodes have sent, without the headers of UDP, TCP and IP.
 type traffic struct{ packets, packetBytes, streams, streamBytes int64 }
 
+func (s *simCluster) note(sent memnet.Sent) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if sent.Stream == 0 {
+		s.sent.packets++
+		s.sent.packetBytes += int64(len(sent.Data))
+	} else {
+		s.sent.streams = max(s.sent.streams, int64(sent.Stream))
+		s.sent.streamBytes += int64(len(sent.Data))
+	}
+}
+
 func (s *simCluster) count() traffic {
-	return traffic{s.net.packets.Load(), s.net.packetBytes.Load(), s.net.streams.Load(), s.net.streamBytes.Load()}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.sent
 }
 
 // trafficSince returns what each node has sent per second since an earlier count.
@@ -167,7 +189,6 @@ func testGossip(t *testing.T, nodes int) {
 		time.Sleep(time.Until(start.Add(scaleTimeout + joinSyncTime))) // a node's first exchange may come as late as scaleTimeout
 		s.testRest()
 		s.testDeath()
-		t.Logf("the network lost %d", s.net.lost.Load())
 	})
 }
 
@@ -181,9 +202,9 @@ func (s *simCluster) startAll(count int) {
 	}
 	took := s.waitAll(start, s.nodes, func(c *Cluster) bool { return livingPeers(c) == count-1 })
 	for quiet := false; !quiet; {
-		before := s.net.packets.Load()
+		before := s.count().packets
 		time.Sleep(joinSyncTime)
-		quiet = s.net.packets.Load()-before < int64(3*joinSyncTime.Seconds())*int64(count) // at rest, a node sends 1.3 packets in a second
+		quiet = s.count().packets-before < int64(3*joinSyncTime.Seconds())*int64(count) // at rest, a node sends 1.3 packets in a second
 	}
 	s.t.Logf("%d nodes start: all is known after %v, and quiet after %v; meanwhile each sent %s", count, took, time.Since(start), s.trafficSince(was, count, 1))
 }
@@ -209,7 +230,6 @@ func (s *simCluster) testJoin() {
 // testLeaving makes a node say that it is leaving.
 func (s *simCluster) testLeaving(c *Cluster) {
 	was, start := s.count(), time.Now()
-	synctest.Wait() // virtual time would stop if maintain waited for the mutex that SetLeaving holds
 	require.NoError(s.t, c.SetLeaving(true))
 	others := slices.DeleteFunc(slices.Clone(s.nodes), func(o *Cluster) bool { return o == c })
 	took := s.waitAll(start, others, func(o *Cluster) bool { return showsPeer(o, c.id, func(p *peer) bool { return p.meta.leaving }) })

@@ -2,6 +2,7 @@ package cluster
 
 import (
 	"bytes"
+	"context"
 	"log/slog"
 	"net"
 	"net/netip"
@@ -13,6 +14,8 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/disqo/disqo/cluster/network"
 )
 
 const (
@@ -53,6 +56,18 @@ type testNode struct {
 	closed  bool
 	blocked atomic.Pointer[[]netip.Addr] // the network drops everything to and from these addresses
 }
+
+// resolver is the system's network with other host names.
+type resolver struct {
+	network.System
+	lookup func(host string) ([]netip.Addr, error)
+}
+
+func withNames(lookup func(host string) ([]netip.Addr, error)) resolver {
+	return resolver{lookup: lookup}
+}
+
+func (r resolver) Lookup(_ context.Context, host string) ([]netip.Addr, error) { return r.lookup(host) }
 
 // clientPorts counts up. No client port is really open.
 var clientPorts atomic.Int64

@@ -12,7 +12,7 @@ import (
 func (s *Server) listenBeanstalk(cfg *config.Config) (err error) {
 	s.beanstalk = beanstalk.New(s.commands)
 	if cfg.BeanstalkPort != 0 {
-		s.beanstalkListeners, _, err = listenTCP(cfg.Bind, cfg.BeanstalkPort, "beanstalk-port")
+		s.beanstalkListeners, _, err = s.listenTCP(cfg.Bind, cfg.BeanstalkPort, "beanstalk-port")
 	}
 	return err
 }

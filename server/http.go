@@ -29,7 +29,7 @@ func (s *Server) listenHTTP(cfg *config.Config) error {
 		return nil
 	}
 	var err error
-	if s.httpListeners, s.HTTPPort, err = listenTCP(cfg.Bind, cfg.HTTPPort, "http-port"); err != nil {
+	if s.httpListeners, s.HTTPPort, err = s.listenTCP(cfg.Bind, cfg.HTTPPort, "http-port"); err != nil {
 		return err
 	}
 	for i, l := range s.httpListeners {

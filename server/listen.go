@@ -6,7 +6,6 @@ import (
 	"io/fs"
 	"net"
 	"os"
-	"strconv"
 	"syscall"
 	"time"
 
@@ -35,7 +34,7 @@ const (
 // listen opens the sockets for clients.
 func (s *Server) listen(cfg *config.Config) (err error) {
 	if cfg.Port != 0 {
-		s.listeners, s.Port, err = listenTCP(cfg.Bind, cfg.Port, "port")
+		s.listeners, s.Port, err = s.listenTCP(cfg.Bind, cfg.Port, "port")
 	}
 	if err == nil && cfg.ServesTLS() {
 		err = s.listenTLS(cfg)
@@ -49,7 +48,7 @@ func (s *Server) listen(cfg *config.Config) (err error) {
 // listenTCP listens on a port of each host that the words of bind name. If want is 0 or AnyPort, the first
 // host gets a free port, and the other hosts get the same one. listenTCP returns that port. The caller must close the
 // listeners, even after an error.
-func listenTCP(words []string, want int, directive string) (all []net.Listener, port int, err error) {
+func (s *Server) listenTCP(words []string, want int, directive string) (all []net.Listener, port int, err error) {
 	hosts, err := bind.Hosts(words)
 	if err != nil {
 		return nil, 0, err
@@ -62,7 +61,7 @@ func listenTCP(words []string, want int, directive string) (all []net.Listener, 
 		port = 0
 	}
 	for _, host := range hosts {
-		l, err := net.Listen(bind.Network("tcp", host), net.JoinHostPort(host, strconv.Itoa(port)))
+		l, err := s.Network.Listen(host, port)
 		if err != nil {
 			return all, port, listenError(err, directive)
 		}

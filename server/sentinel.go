@@ -18,7 +18,7 @@ func (s *Server) listenSentinel(cfg *config.Config) (err error) {
 	if s.sentinelCommands, err = command.NewSentinel(); err != nil {
 		return err
 	}
-	s.sentinelListeners, s.Sentinel.Port, err = listenTCP(cfg.Bind, cfg.SentinelPort, "sentinel-port")
+	s.sentinelListeners, s.Sentinel.Port, err = s.listenTCP(cfg.Bind, cfg.SentinelPort, "sentinel-port")
 	return err
 }
 

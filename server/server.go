@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/disqo/disqo/aof"
+	"github.com/disqo/disqo/cluster/network"
 	"github.com/disqo/disqo/server/acl"
 	"github.com/disqo/disqo/server/beanstalk"
 	"github.com/disqo/disqo/server/broker"
@@ -74,7 +75,8 @@ type Options struct {
 	Log      *slog.Logger
 	LogLevel *slog.LevelVar // follows CONFIG SET loglevel; may be nil
 	Build    Build
-	LogFS    aof.FS // the file system of the append-only file; nil: the system's
+	LogFS    aof.FS          // the file system of the append-only file; nil: the system's
+	Network  network.Network // for all sockets except unixsocket; nil: the system's
 	Clock    clock.Clock
 	Loaded   func() // called when the append-only file was read, before any client is served; may be nil
 	Ready    func() // called when clients are served; may be nil
@@ -91,7 +93,8 @@ func New(o Options) (*Server, error) {
 	s := &Server{loaded: o.Loaded, ready: o.Ready, refusing: make(chan struct{}, refusalsMax), loadingWait: loadingWaitMax}
 	s.forwardedSessions.quit = make(chan struct{})
 	b, err := broker.New(broker.Options{
-		Config: o.Config, Log: o.Log, Level: o.LogLevel, Build: o.Build, LogFS: o.LogFS, Clock: o.Clock, Embedded: o.Embedded,
+		Config: o.Config, Log: o.Log, Level: o.LogLevel, Build: o.Build, Embedded: o.Embedded,
+		LogFS: o.LogFS, Network: o.Network, Clock: o.Clock,
 		ScheduledJob: schedules.ScheduledJob, OnForwarded: s.acceptForwarded, OnQuestion: s.acceptQuestion, ErrorText: fault.Text,
 	})
 	if err != nil {

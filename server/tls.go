@@ -52,7 +52,7 @@ func (s *Server) listenTLS(cfg *config.Config) error {
 		}
 		return nil
 	}
-	all, port, err := listenTCP(cfg.Bind, cfg.TLSPort, "tls-port")
+	all, port, err := s.listenTCP(cfg.Bind, cfg.TLSPort, "tls-port")
 	for _, l := range all {
 		s.listeners = append(s.listeners, tlsListener{l, store.Server()})
 	}

@@ -11,7 +11,6 @@ import (
 )
 
 func TestMissingOptionalHost(t *testing.T) {
-	t.Parallel()
 	if netnstest.Delegate(t) {
 		return
 	}

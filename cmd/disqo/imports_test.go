@@ -67,7 +67,7 @@ func within(name string, folders ...string) bool {
 
 // isProduct reports whether users run or import a package, unlike a package such as nodetest.
 func isProduct(name string) bool {
-	return name == "client/disqotest" || !strings.HasSuffix(name, "test") && layerOf(name) < layerOf("server/tests")
+	return name == "client/disqotest" || !strings.HasSuffix(name, "test") && name != "cluster/memnet" && layerOf(name) < layerOf("server/tests")
 }
 
 // ownImportRule returns the rule that an import within this module breaks, or "".

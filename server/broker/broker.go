@@ -13,6 +13,7 @@ import (
 
 	"github.com/disqo/disqo/aof"
 	"github.com/disqo/disqo/cluster"
+	"github.com/disqo/disqo/cluster/network"
 	"github.com/disqo/disqo/replication/forward"
 	"github.com/disqo/disqo/server/acl"
 	"github.com/disqo/disqo/server/broker/audit"
@@ -41,6 +42,8 @@ type Options struct {
 	LogFS  aof.FS // the file system of the append-only file; nil: the system's
 	Clock  clock.Clock
 
+	Network network.Network // nil: the system's
+
 	// Embedded says that the broker runs in the process of another program, whose garbage collector it must not limit.
 	Embedded bool
 
@@ -58,6 +61,7 @@ type Options struct {
 type Broker struct {
 	Config   *config.Set
 	Log      *slog.Logger
+	Network  network.Network
 	Node     *node.Node
 	Identity *cluster.Identity
 	Cluster  *cluster.Cluster // set by OpenBus
@@ -122,6 +126,7 @@ func New(o Options) (*Broker, error) {
 		embedded: o.Embedded, Started: time.Now(), RunID: newRunID(), failed: make(chan error, 1), logStartFailed: make(chan struct{}, 1),
 	}
 	b.onForwarded, b.onQuestion, b.errorText = o.OnForwarded, o.OnQuestion, o.ErrorText
+	b.Network = network.OrSystem(o.Network)
 	b.Drift = drift.NewMonitor(o.Config.Get, o.Log)
 	b.Audit = audit.New(o.Log)
 	b.leader.renew()

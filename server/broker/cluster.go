@@ -36,7 +36,7 @@ func (b *Broker) OpenBus(cfg *config.Config) error {
 		Identity: b.Identity, Bind: hosts, ClientPort: b.Port, TLSPort: b.TLSPort, SentinelPort: b.Sentinel.Port, BusPort: port,
 		Advertise: cfg.AdvertiseAddr, AdvertisePort: cfg.AdvertisePort, AdvertiseBusPort: cfg.AdvertiseBusPort,
 		Secret: cfg.ClusterSecret, AlsoSecret: cfg.ClusterSecretAlso, Links: links, Name: cfg.ClusterName, Zone: cfg.Zone, Join: cfg.Join,
-		LoopbackOnly: cfg.BusIsLoopbackOnly(), NodeTimeout: b.nodeTimeout, Log: b.Log,
+		LoopbackOnly: cfg.BusIsLoopbackOnly(), NodeTimeout: b.nodeTimeout, Log: b.Log, Network: b.Network,
 		OnChange: b.UpdateMembers, OnLink: func(nc net.Conn) { b.Node.Peers.AcceptLink(nc) },
 		OnStrangerForgotten: func(id string) { b.Node.Peers.ForgetHolder(id) },
 		Renew:               func(stale func(net.Conn) bool) { b.Node.Peers.RenewLinks(stale) },
