@@ -34,20 +34,11 @@ func (b *broker) meet(ctx context.Context) error {
 	}
 	var missing error
 	err := poll(ctx, func() (bool, error) {
-		for _, addr := range b.addrs {
-			text, err := process.Ask(ctx, addr, "CLUSTER", "INFO")
-			if err != nil {
-				return false, err
-			}
-			missing = process.CheckInfo(text, len(b.addrs))
-			if missing != nil {
-				return false, nil
-			}
-		}
-		return true, nil
+		missing = process.CheckReadyAt(ctx, b.addrs...)
+		return missing == nil, nil
 	})
 	if err != nil && missing != nil {
-		err = fmt.Errorf("compare: %s: a node %w, after %s", b.s.Name, missing, meetTimeout)
+		err = fmt.Errorf("compare: %s: %w, after %s", b.s.Name, missing, meetTimeout)
 	}
 	if err == nil && b.s.kind.at != allNodes {
 		err = b.aim(ctx)

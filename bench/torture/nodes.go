@@ -273,15 +273,14 @@ func (ns *nodes) checkAll(ctx context.Context) error {
 
 // check returns an error unless node i reaches all others. It must know no further nodes, except lost ones.
 func (ns *nodes) check(ctx context.Context, i int) error {
-	text, err := ns.ask(ctx, i, "CLUSTER", "INFO")
-	if err != nil {
-		return err
+	ask := func(command ...string) (string, error) { return ns.ask(ctx, i, command...) }
+	if len(ns.lost) > 0 {
+		if text, err := ask("CLUSTER", "INFO"); err == nil && process.Field(text, "cluster_reachable_nodes") == strconv.Itoa(len(ns.all)-1) {
+			return nil
+		}
 	}
-	if len(ns.lost) > 0 && process.Field(text, "cluster_reachable_nodes") == strconv.Itoa(len(ns.all)-1) {
-		return nil
-	}
-	if err := process.CheckInfo(text, len(ns.all)); err != nil {
-		return fmt.Errorf("node %d %w", i+1, err)
+	if err := process.CheckReady(ask, len(ns.all)); err != nil {
+		return fmt.Errorf("node %d: %w", i+1, err)
 	}
 	return nil
 }

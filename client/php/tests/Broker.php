@@ -6,6 +6,7 @@ namespace Disqo\Tests;
 
 use Redis;
 use RedisException;
+use RuntimeException;
 
 /** A broker on the loopback address. It keeps its jobs on disk, so it can be restarted. */
 final class Broker
@@ -41,16 +42,13 @@ final class Broker
         return $nodes;
     }
 
-    /** Forms a cluster, and waits for its links. Until a MEET is over, HELLO lists a temporary ID. */
+    /** Forms a cluster, and waits until it is ready. */
     public static function join(self ...$nodes): void
     {
-        foreach (array_slice($nodes, 1) as $node) {
-            $nodes[0]->do('CLUSTER', 'MEET', '127.0.0.1', $node->port);
-        }
-        $priorities = array_fill(0, count($nodes), '1');
-        foreach ($nodes as $node) {
-            $linked = fn (): bool => array_column(array_slice($node->do('HELLO'), 2), 3) === $priorities;
-            Check::until('the nodes are linked', $linked);
+        $program = preg_replace('~[^/]*$~', 'joincluster', getenv('DISQO') ?: 'disqo', 1);
+        $command = [$program, ...array_column($nodes, 'address')];
+        if (proc_close(proc_open($command, [], $pipes)) !== 0) {
+            throw new RuntimeException('the nodes have not formed a cluster');
         }
     }
 

@@ -28,24 +28,14 @@ final class Check
     }
 
     /**
-     * Returns a test that gives $check a RETRY which its worker must renew in time. A stall of the machine can fail the
-     * check, so longer ones follow.
+     * Returns a test that gives $check a RETRY which its worker must renew in time, and that outlasts the stalls of
+     * a busy machine.
      *
      * @param Closure(int): void $check
      */
     public static function withShortLease(Closure $check): Closure
     {
-        return function () use ($check): void {
-            foreach ([1, 4] as $seconds) {
-                try {
-                    $check($seconds);
-                    return;
-                } catch (RuntimeException $e) {
-                    echo "with RETRY $seconds: {$e->getMessage()}\n";
-                }
-            }
-            $check(15);
-        };
+        return fn () => $check(4);
     }
 
     /**

@@ -6,13 +6,13 @@ import socket
 import subprocess
 import time
 import uuid
-from contextlib import suppress
 from pathlib import Path
 from typing import Any, Callable, List, Optional
 
 import redis
 
 PROGRAM = os.environ.get("DISQO", "disqo")
+JOIN = os.path.join(os.path.dirname(PROGRAM), "joincluster")
 
 # Linux takes none of these for the local end of a connection, and the tests of Ruby and PHP have others.
 _ports = iter(random.sample(range(20_000, 22_768), 2_768))
@@ -46,11 +46,8 @@ def until(condition: Callable[[], Any], what: str, seconds: float = 90) -> Any:
 
 
 def with_short_lease(check: Callable[[int], None]) -> None:
-    """Run a check with a RETRY that its worker must renew in time. A stall can fail it, so longer ones follow."""
-    for seconds in 1, 4:
-        with suppress(AssertionError):
-            return check(seconds)
-    check(15)
+    """Run a check with a RETRY that its worker must renew in time, and that outlasts a busy machine's stalls."""
+    check(4)
 
 
 def first_command(connection: socket.socket) -> bytes:
@@ -120,10 +117,5 @@ class Broker:
 
 
 def join(*nodes: Broker) -> None:
-    """Form a cluster, and wait for its links. Until a MEET is over, HELLO lists a temporary ID."""
-    def linked(node: Broker) -> bool:
-        return [priority for *_, priority in node.run("HELLO")[2:]] == [b"1"] * len(nodes)
-
-    for node in nodes[1:]:
-        nodes[0].run("CLUSTER", "MEET", "127.0.0.1", node.port)
-    until(lambda: all(map(linked, nodes)), "the nodes are linked")
+    """Form a cluster, and wait until it is ready."""
+    subprocess.run([JOIN, *(node.address for node in nodes)], check=True)

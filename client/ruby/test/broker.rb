@@ -7,6 +7,7 @@ require "tmpdir"
 # Broker is a real broker for a test, on free ports and in a temporary directory.
 class Broker
   PROGRAM = ENV.fetch("DISQO", "disqo")
+  JOIN = PROGRAM.sub(%r{[^/]*\z}, "joincluster")
   LIMIT = 90 # seconds
   PORTS = Queue.new((13_000..14_999).to_a.shuffle)
 

@@ -28,11 +28,9 @@ class DisqoTest < Minitest::Test
     Array.new(3) { broker(name) }.tap { |nodes| join(*nodes) }
   end
 
-  # Forms a cluster, and waits for its links. Until a MEET is over, HELLO lists a temporary ID.
+  # Forms a cluster, and waits until it is ready.
   def join(*nodes)
-    nodes.drop(1).each { |node| nodes[0].call("CLUSTER", "MEET", "127.0.0.1", node.port.to_s) }
-    priorities = ["1"] * nodes.size
-    wait("the nodes are linked") { nodes.all? { |node| node.call("HELLO").drop(2).map(&:last) == priorities } }
+    system(Broker::JOIN, *nodes.map { |node| "127.0.0.1:#{node.port}" }, exception: true)
   end
 
   def client(url)
@@ -70,14 +68,9 @@ class DisqoTest < Minitest::Test
   # A client for which no NACK can extend a TTL, as beside a node of version 0.3.
   def beside_old_node = client(proxy(@broker) { |words| "OLDNODE upgrade it" if (%w[NACK TTL] - words).empty? }.url)
 
-  # Yields a RETRY that a worker must renew in time. A stall of the machine can fail the block, so longer ones follow.
+  # Yields a RETRY that a worker must renew in time, and that outlasts the stalls of a busy machine.
   def with_short_lease
-    [1, 4].each do |seconds|
-      return yield seconds
-    rescue Minitest::Assertion
-      next
-    end
-    yield 15
+    yield 4
   end
 
   def wait(...) = Broker.wait(...)

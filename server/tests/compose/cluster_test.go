@@ -11,6 +11,8 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/disqo/disqo/server/tests/process"
 )
 
 const (
@@ -128,13 +130,11 @@ func (c container) connected(n int) string {
 	if c.addr == "" {
 		return c.name + " has no port"
 	}
-	info, err := ask(c.addr, "CLUSTER", "INFO")
-	if err != nil {
+	ctx, cancel := context.WithTimeout(context.Background(), askTimeout)
+	defer cancel()
+	askNode := func(command ...string) (string, error) { return process.Ask(ctx, c.addr, command...) }
+	if err := process.CheckReady(askNode, n); err != nil {
 		return fmt.Sprintf("%s: %v", c.name, err)
-	}
-	known, reached := field(info, "cluster_known_nodes"), field(info, "cluster_reachable_nodes")
-	if known != fmt.Sprint(n) || reached != fmt.Sprint(n-1) {
-		return fmt.Sprintf("%s knows %s nodes and reaches %s of the %d others", c.name, known, reached, n-1)
 	}
 	return ""
 }

@@ -4,6 +4,7 @@
 //	process.go  start a broker, wait until it is ready, and end it
 //	setup.go    its arguments, ports and directory
 //	probe.go    ask it about its state
+//	ready.go    whether its cluster is ready
 //	log.go      collect its output
 //	usage_*.go  its CPU time and memory
 package process

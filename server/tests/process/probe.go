@@ -2,8 +2,6 @@ package process
 
 import (
 	"context"
-	"fmt"
-	"strconv"
 	"strings"
 	"time"
 
@@ -36,16 +34,6 @@ func Accepts(ctx context.Context, addr string) error {
 		_ = c.Close()
 	}
 	return err
-}
-
-// CheckInfo reads a reply to CLUSTER INFO. It returns an error unless the node knows exactly this number of nodes,
-// itself included, and reaches all others.
-func CheckInfo(info string, nodes int) error {
-	known, reached := Field(info, "cluster_known_nodes"), Field(info, "cluster_reachable_nodes")
-	if known != strconv.Itoa(nodes) || reached != strconv.Itoa(nodes-1) {
-		return fmt.Errorf("knows %s nodes, itself included, of %d, and reaches %s others", known, nodes, reached)
-	}
-	return nil
 }
 
 // Field returns the value of a field in INFO or CLUSTER INFO, or "" if it is missing.
