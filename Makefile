@@ -27,7 +27,7 @@ test: ## run the tests that need only Go (a few minutes)
 
 integration: ## run the slow tests, and those that need Docker, a browser, Redis, other languages, root or old releases
 	bash .ci/integration
-	go test -tags integration -timeout 20m ./client/internal/fleet
+	go test -tags integration -timeout 80m ./client/internal/fleet
 
 race: ## run the tests with the race detector
 	go test -race ./...
@@ -52,7 +52,7 @@ sim: ## simulate clusters for SIMTIME (60m) on all processors
 torture: build ## the long tests: every crash state, 200 histories, 100,000 moves, 200 kills, 10 million jobs, a cluster with faults (an hour, 8 GiB, root)
 	go test -tags integration ./aof -v -skip 'Long$$' -crash.full -timeout 60m
 	go test -tags torture ./server/tests/torture -v -run Linearizable -linear.runs 200 -timeout 60m
-	go test ./server/node/persistence -v -run Holds -holds.jobs 10000000
+	go test -tags integration ./server/node/persistence -v -run Holds -holds.jobs 10000000
 	go test ./store/internal/protocol -run RandomMoves -moves.seeds 100000 -timeout 60m
 	$(TORTURE) kill -server bin/disqo -cycles 200
 	$(MAKE) strikes

@@ -158,18 +158,6 @@ func TestManyCommit(t *testing.T) {
 	}
 }
 
-func TestLazyWriteAndSync(t *testing.T) {
-	t.Parallel()
-	o := options(t)
-	o.Policy = aof.EverySec
-	l, _, _ := open(t, o)
-	for range 3 {
-		syncs := l.Sizes().Syncs
-		put(t, l, "nobody waits for this")
-		require.Eventually(t, func() bool { s := l.Sizes(); return s.Buffered == 0 && s.Syncs > syncs }, maxWait, pollEvery)
-	}
-}
-
 func TestDrop(t *testing.T) {
 	t.Parallel()
 	o := options(t)

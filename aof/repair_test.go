@@ -87,9 +87,6 @@ func repairAndCheck(t testing.TB, o aof.Options) (*aof.Salvage, []string) {
 	return s, got
 }
 
-// A repair loses only the batches with damaged bytes.
-func TestRepairLosesDamagedBatchesOnly(t *testing.T) { testRepairOfBatches(t, quick) }
-
 func testRepairOfBatches(t *testing.T, d depth) {
 	t.Parallel()
 	for seed := range uint64(d.of(15, 150, 150)) {

@@ -6,7 +6,6 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
-	"time"
 
 	"github.com/redis/go-redis/v9"
 	"github.com/stretchr/testify/require"
@@ -15,33 +14,6 @@ import (
 	"github.com/disqo/disqo/client/disqotest"
 	"github.com/disqo/disqo/server/tests/servertest"
 )
-
-// A handler that ignores the end of its context keeps its job while it runs.
-func TestLeaseAfterStopTime(t *testing.T) {
-	t.Parallel()
-	srv := servertest.StartVirtual(t)
-	beats := make(chan struct{}, 100)
-	var cut atomic.Bool
-	c := refusing(t, srv.Addr, func(request string) string {
-		if cut.Load() && strings.Contains(request, "WORKING") {
-			beats <- struct{}{}
-		}
-		return ""
-	})
-	add(t, c, "q", client.Retry(time.Minute))
-	running, stop := context.WithCancel(t.Context())
-	defer stop()
-	w := client.Worker{Client: c, Queues: []string{"q"}, StopTime: time.Millisecond, Handle: func(ctx context.Context, _ *client.Job) error {
-		stop()
-		<-ctx.Done()
-		cut.Store(true)
-		next(t, beats)
-		next(t, beats)
-		return nil
-	}}
-	require.NoError(t, w.Run(running))
-	require.Equal(t, "1", srv.Dial(t).Info("stats", "total_jobs_acked"))
-}
 
 // A node that replies TRYAGAIN is healthy. The lease goes on, and the node is not avoided.
 func TestTryAgainKeepsNode(t *testing.T) {

@@ -25,11 +25,10 @@ import (
 	"github.com/disqo/disqo/server/tests/servertest"
 )
 
-// withShortLease runs a scenario with a RETRY that its worker must renew in time. A stall of the machine can spoil that, so longer
-// ones follow.
+// withShortLease runs a scenario with a RETRY that its worker must renew in time, and that outlasts the stalls of a busy machine.
 func withShortLease(t *testing.T, kept func(retry time.Duration) bool) {
 	t.Helper()
-	require.True(t, kept(time.Second) || kept(4*time.Second) || kept(15*time.Second), "the worker keeps its lease")
+	require.True(t, kept(4*time.Second), "the worker keeps its lease")
 }
 
 // A job that another node takes over has used up no try.

@@ -156,7 +156,7 @@ func TestLostLeaseWithAckOnReturn(t *testing.T) {
 
 // loseLease runs a handler that returns nil when another consumer has its job. It returns the error that Done gets.
 func loseLease(t *testing.T, w *client.Worker) (outcome error) {
-	srv := servertest.StartVirtual(t)
+	srv := servertest.StartManual(t)
 	c := connect(t, srv.Addr)
 	id, err := c.Add(t.Context(), "q", nil, client.Retry(time.Minute))
 	require.NoError(t, err)

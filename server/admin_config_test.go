@@ -53,9 +53,9 @@ func startWith(t *testing.T, args ...string) *runningBroker {
 
 func TestConfigGetPatterns(t *testing.T) {
 	t.Parallel()
-	srv, log := servertest.StartLogged(t, "--appendonly", "no")
+	srv := servertest.Start(t, "--appendonly", "no")
 	c, maxClients := srv.Dial(t), "10000"
-	if lowered := regexp.MustCompile(`maxclients is lowered.* maxclients=(\d+) was=10000\n`).FindStringSubmatch(log.String()); lowered != nil {
+	if lowered := regexp.MustCompile(`maxclients is lowered.* maxclients=(\d+) was=10000\n`).FindStringSubmatch(srv.Log.String()); lowered != nil {
 		maxClients = lowered[1]
 	}
 	all := fields(t, c.Do("CONFIG", "GET", "*"))

@@ -158,7 +158,7 @@ func TestJScanStates(t *testing.T) {
 
 func TestJScanReplyAllMatchesShow(t *testing.T) {
 	t.Parallel()
-	c := servertest.StartVirtual(t).Dial(t)
+	c := servertest.StartManual(t).Dial(t)
 	id := c.Job("q", "body", "RETRY", "0")
 	reply := decode(t, c.Do("JSCAN", "REPLY", "all", "QUEUE", "q", "BUSYLOOP")).([]any)
 	require.Equal(t, "0", reply[0])

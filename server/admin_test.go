@@ -5,7 +5,6 @@ import (
 	"io"
 	"net"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -46,7 +45,7 @@ func TestClusterLeavingSurvivesRestart(t *testing.T) {
 func TestLeavingNodeServesJobsButDoesNotWait(t *testing.T) {
 	t.Parallel()
 	const away = "-LEAVING This node is leaving the cluster, please connect to a different one\r\n"
-	srv := servertest.StartVirtual(t)
+	srv := servertest.StartManual(t)
 	c, blocked := srv.Dial(t), srv.Dial(t)
 	id := c.Job("q", "x", "RETRY", "1")
 	blocked.Send(bulks("GETJOB", "FROM", "empty"))
@@ -140,27 +139,6 @@ func TestClusterErrors(t *testing.T) {
 	}
 }
 
-func TestShutdown(t *testing.T) {
-	t.Parallel()
-	p := servertest.Exec(t, "--appendonly", "no")
-	c, blocked, other := p.Dial(t), p.Dial(t), p.Dial(t)
-	require.Equal(t, pong, other.Do("PING"))
-	require.Equal(t, "-ERR syntax error: 'NOW', try SHUTDOWN [REWRITE-AOF]\r\n", c.Do("SHUTDOWN", "NOW"))
-	require.Equal(t, "-ERR syntax error: 'x', try SHUTDOWN [REWRITE-AOF]\r\n", c.Do("SHUTDOWN", "REWRITE-AOF", "x"))
-	logDir := filepath.Join(p.Dir, "appendonlydir")
-	require.NoError(t, os.WriteFile(logDir, nil, 0o600))
-	require.Equal(t, "-ERR Errors trying to SHUTDOWN. Check logs.\r\n", c.Do("SHUTDOWN", "REWRITE-AOF"))
-	require.NoError(t, os.Remove(logDir))
-	blocked.Send(bulks("GETJOB", "FROM", "q"))
-	blockedClients(t, c, 1)
-	c.Send(bulks("PING") + bulks("SHUTDOWN"))
-	require.Equal(t, pong, c.Raw())
-	c.Closed()
-	blocked.Closed()
-	other.Closed()
-	require.Zero(t, p.ExitCode(t))
-}
-
 func TestDirectoryIsLocked(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
@@ -169,13 +147,6 @@ func TestDirectoryIsLocked(t *testing.T) {
 	_, err := newBroker(t, nil, "--bind", "127.0.0.1", "--port", "any", "--dir", dir)
 	require.ErrorContains(t, err, why)
 	require.ErrorContains(t, err, filepath.Join(dir, "nodes.conf"))
-
-	out, err := exec.Command(servertest.Binary(t), "--bind", "127.0.0.1", "--port", "any", "--dir", dir).CombinedOutput()
-	var exit *exec.ExitError
-	require.ErrorAs(t, err, &exit)
-	require.Equal(t, 1, exit.ExitCode())
-	require.Contains(t, string(out), why)
-	require.Equal(t, 1, strings.Count(servertest.WithoutMachineNotices(string(out)), "\n"), "the error must be one line: %s", out)
 
 	require.Equal(t, pong, srv.Dial(t).Do("PING"))
 	srv.Stop(t)

@@ -30,12 +30,12 @@ func auditLines(log *servertest.Log) (lines []string) {
 func TestAuditLog(t *testing.T) {
 	t.Parallel()
 	directives := strings.Fields("--http-port 0 --beanstalk-port any --beanstalk-user ann --user ann on >swordfish ~* +@all")
-	a, logA := servertest.StartLogged(t, directives...)
-	b, logB := servertest.StartLogged(t, directives...)
+	a := servertest.Start(t, directives...)
+	b := servertest.Start(t, directives...)
 	servertest.Join(t, a, b)
-	want := map[*servertest.Log][]string{logA: auditLines(logA), logB: auditLines(logB)}
-	require.Contains(t, logA.String()+logB.String(), `command="CLUSTER MEET `)
-	for srv, log := range map[*servertest.Server]*servertest.Log{a: logA, b: logB} {
+	want := map[*servertest.Log][]string{a.Log: auditLines(a.Log), b.Log: auditLines(b.Log)}
+	require.Contains(t, a.Log.String()+b.Log.String(), `command="CLUSTER MEET `)
+	for srv, log := range map[*servertest.Server]*servertest.Log{a: a.Log, b: b.Log} {
 		c := srv.Dial(t)
 		run := func(commands string, lines ...string) {
 			for command := range strings.SplitSeq(commands, ";") {

@@ -72,7 +72,7 @@ func TestJobIDsAreFullyRandom(t *testing.T) {
 // 4294967296 expires at once.
 func TestTooLargeTimesAreRefused(t *testing.T) {
 	t.Parallel()
-	c := servertest.StartVirtual(t).Dial(t)
+	c := servertest.StartManual(t).Dial(t)
 	for _, option := range []string{"RETRY", "DELAY", "TTL"} {
 		for _, value := range []string{"4294967296", "4294967297", "9223372036854775807"} {
 			require.Equal(t, "-ERR "+option+" must be at most 4294967295 seconds\r\n", c.Do("ADDJOB", "q", "x", "0", option, value))
@@ -122,7 +122,7 @@ func TestWorkingRefusesAcknowledgedJob(t *testing.T) {
 // have almost no time left.
 func TestRetryTimeStartsAtDelivery(t *testing.T) {
 	t.Parallel()
-	srv := servertest.StartVirtual(t)
+	srv := servertest.StartManual(t)
 	c := srv.Dial(t)
 	id := c.Job("q", "x", "RETRY", "2")
 	within := func() int64 { return showFields(t, c, id)["next-requeue-within"].(int64) }

@@ -23,7 +23,7 @@ func TestCommandsAfterLeaseExpiryChangeNothing(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			s := servertest.StartVirtual(t)
+			s := servertest.StartManual(t)
 			first, second, other := s.Dial(t), s.Dial(t), s.Dial(t)
 			id := first.Job(name, "work", "RETRY", "2", "MAXTRIES", "3")
 			require.Contains(t, first.Do("GETJOB", "FROM", name), id)
@@ -57,7 +57,7 @@ func TestNackOnSharedConnections(t *testing.T) {
 // Over HTTP, too, a NACK after the lease has expired changes nothing. Each worker keeps its own connection.
 func TestNackAfterLeaseExpiryOverHTTP(t *testing.T) {
 	t.Parallel()
-	s := servertest.StartVirtual(t, "--http-port", "0")
+	s := servertest.StartManual(t, "--http-port", "0")
 	c := s.Dial(t)
 	base := "http://127.0.0.1:" + c.Info("server", "http_port")
 	worker := func() func(path string) string {

@@ -90,7 +90,7 @@ func usedMemory(c *servertest.Client) (n int) {
 // A consumer with a token cannot change a job that another one has got since, whatever connection it uses.
 func TestTokens(t *testing.T) {
 	t.Parallel()
-	srv := servertest.StartVirtual(t)
+	srv := servertest.StartManual(t)
 	c, other := srv.Dial(t), srv.Dial(t)
 	id := c.Job("q", "b", "RETRY", "1")
 	take := func(words ...string) string {

@@ -16,12 +16,3 @@ func TestJobIsAddedDeliveredAndAcknowledged(t *testing.T) {
 	require.Equal(t, ":1\r\n", c.Do("ACKJOB", id))
 	require.Equal(t, "$-1\r\n", c.Do("SHOW", id))
 }
-
-func TestProcessStartsAndTerminates(t *testing.T) {
-	t.Parallel()
-	p := servertest.Exec(t)
-	c := p.Dial(t)
-	c.Job("q", "x")
-	require.Equal(t, 0, p.Terminate(t))
-	c.Closed()
-}

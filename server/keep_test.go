@@ -59,7 +59,7 @@ func TestKeptJobSaysHowItEnded(t *testing.T) {
 
 func TestExpiredJobIsKeptForItsTime(t *testing.T) {
 	t.Parallel()
-	srv := servertest.StartVirtual(t)
+	srv := servertest.StartManual(t)
 	c := srv.Dial(t)
 	brief, dead := c.Job("q", "b", "KEEP", "1"), c.Job("q", "b", "TTL", "2", "KEEP", "600")
 	c.Do("ACKJOB", brief)

@@ -11,22 +11,22 @@ import (
 
 // While the only holder is down, the acknowledgements of a limited user wait. Then only those of its own jobs count.
 func TestLimitedAckWhileHolderIsDown(t *testing.T) {
-	t.Parallel()
-	user := []string{"--user", "mailer", "on", ">pw", "~mail", "+@consume"}
-	dir := t.TempDir()
-	durable := []string{"--appendonly", "yes", "--appendfsync", "always", "--aof-segment-size", "1mb", "--cluster-name", t.Name()}
-	holder, other := servertest.ExecIn(t, dir, durable...), servertest.Start(t, append(user, "--cluster-name", t.Name())...)
-	servertest.JoinAt(t, holder.Addr, other.Addr)
-	root, c := holder.Dial(t), other.Dial(t)
-	own, foreign := root.Job("mail", "x", "REPLICATE", "1"), root.Job("billing", "x", "REPLICATE", "1")
-	holder.Kill(t)
-	require.Equal(t, ok, c.Do("AUTH", "mailer", "pw"))
-	require.Equal(t, ":0\r\n", c.Do("ACKJOB", foreign, own))
+	servertest.Virtual(t, func(t *testing.T) {
+		user := []string{"--user", "mailer", "on", ">pw", "~mail", "+@consume"}
+		durable := []string{"--appendonly", "yes", "--appendfsync", "always"}
+		holder, other := servertest.Start(t, durable...), servertest.Start(t, user...)
+		servertest.JoinAt(t, holder.Addr, other.Addr)
+		root, c := holder.Dial(t), other.Dial(t)
+		own, foreign := root.Job("mail", "x", "REPLICATE", "1"), root.Job("billing", "x", "REPLICATE", "1")
+		holder.Kill(t)
+		require.Equal(t, ok, c.Do("AUTH", "mailer", "pw"))
+		require.Equal(t, ":0\r\n", c.Do("ACKJOB", foreign, own))
 
-	root, operator := servertest.ExecIn(t, dir, durable...).Dial(t), other.Dial(t)
-	eventually(t, "the own job is acknowledged", func() bool { return root.Do("SHOW", own) == nullBulk })
-	eventually(t, "the other one is refused", func() bool { return strings.Contains(operator.Do("ACL", "LOG"), foreign) })
-	require.Equal(t, "queued", showFields(t, root, foreign)["state"])
+		root, operator := holder.Restart(t).Dial(t), other.Dial(t)
+		eventually(t, "the own job is acknowledged", func() bool { return root.Do("SHOW", own) == nullBulk })
+		eventually(t, "the other one is refused", func() bool { return strings.Contains(operator.Do("ACL", "LOG"), foreign) })
+		require.Equal(t, "queued", showFields(t, root, foreign)["state"])
+	})
 }
 
 // In MULTI, rights are checked for the database that the command will use.

@@ -78,39 +78,39 @@ func TestUsersWhoLackQueuesAreNamed(t *testing.T) {
 		name, rules, _ := strings.Cut(user, " ")
 		directives = append(directives, strings.Fields("--user "+name+" on >pw "+rules)...)
 	}
-	srv, log := servertest.StartLogged(t, directives...)
-	require.Contains(t, log.String(), `users=tracer refused=MONITOR`)
-	require.Contains(t, log.String(), `users=watcher refused="PSUBSCRIBE to disqo: channels"`)
-	require.Contains(t, log.String(), `users="ann bob" refused="" only-own=INFO`)
-	require.NotContains(t, log.String(), "fine")
+	srv := servertest.Start(t, directives...)
+	require.Contains(t, srv.Log.String(), `users=tracer refused=MONITOR`)
+	require.Contains(t, srv.Log.String(), `users=watcher refused="PSUBSCRIBE to disqo: channels"`)
+	require.Contains(t, srv.Log.String(), `users="ann bob" refused="" only-own=INFO`)
+	require.NotContains(t, srv.Log.String(), "fine")
 
 	c := srv.Dial(t)
 	require.Equal(t, ok+ok, c.Do("ACL", "SETUSER", "tracer", ">other")+c.Do("ACL", "SETUSER", "late", "on", "+slowlog"))
-	require.Equal(t, 1, strings.Count(log.String(), "users=tracer"))
-	require.Contains(t, log.String(), `users=late refused="SLOWLOG GET"`)
+	require.Equal(t, 1, strings.Count(srv.Log.String(), "users=tracer"))
+	require.Contains(t, srv.Log.String(), `users=late refused="SLOWLOG GET"`)
 }
 
 func TestNoEvictOfAWorkerIsAnsweredAndLogged(t *testing.T) {
 	t.Parallel()
-	srv, log := servertest.StartLogged(t)
+	srv := servertest.Start(t)
 	c := dialWithRules(t, srv, "worker", "~* +@consume")
 	require.Equal(t, ok+ok, c.Do("CLIENT", "NO-EVICT", "ON")+c.Do("CLIENT", "NO-EVICT", "ON"))
 	require.NotContains(t, c.Do("CLIENT", "INFO"), " flags=e ")
-	require.Equal(t, 1, strings.Count(log.String(), "NO-EVICT"))
+	require.Equal(t, 1, strings.Count(srv.Log.String(), "NO-EVICT"))
 }
 
 func TestSchedulesOfOldProgramsAreLogged(t *testing.T) {
 	t.Parallel()
-	srv, log := servertest.StartLogged(t)
+	srv := servertest.Start(t)
 	c := srv.Dial(t)
 	for name, when := range map[string]string{"first-monday": "0 9 1-7 * MON", "stray-comma": "0 9 * * 1,"} {
 		require.Equal(t, ok, c.Do("SCHEDULE", name, when, "q", "x", "0"))
 		require.Contains(t, c.Do("SCHEDULES", "NAME", name), "version 0.2")
-		require.Contains(t, log.String(), "schedule="+name)
+		require.Contains(t, srv.Log.String(), "schedule="+name)
 	}
 	require.Equal(t, ok+"*0\r\n:0\r\n", c.Do("SELECT", "1")+c.Do("SCHEDULES")+c.Do("UNSCHEDULE", "first-monday"))
-	require.Contains(t, log.String(), `request="SCHEDULES after SELECT"`)
-	require.Contains(t, log.String(), `request="UNSCHEDULE after SELECT"`)
+	require.Contains(t, srv.Log.String(), `request="SCHEDULES after SELECT"`)
+	require.Contains(t, srv.Log.String(), `request="UNSCHEDULE after SELECT"`)
 }
 
 func TestPopsTakeLongNames(t *testing.T) {
@@ -124,10 +124,10 @@ func TestPopsTakeLongNames(t *testing.T) {
 
 func TestRenamedCommandKeepsTheNameOfANewerOne(t *testing.T) {
 	t.Parallel()
-	srv, log := servertest.StartLogged(t, "--rename-command", "qpurge", "flushdb")
+	srv := servertest.Start(t, "--rename-command", "qpurge", "flushdb")
 	c := srv.Dial(t)
 	c.Job("a", "x")
 	c.Job("b", "x")
 	require.Equal(t, ":1\r\n:1\r\n", c.Do("FLUSHDB", "a")+c.Do("QLEN", "b"))
-	require.Contains(t, log.String(), "names=[flushdb]")
+	require.Contains(t, srv.Log.String(), "names=[flushdb]")
 }

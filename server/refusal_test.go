@@ -71,7 +71,7 @@ func TestProxyHeaderClosesTheConnection(t *testing.T) {
 		"1, unknown": "PROXY UNKNOWN\r\n",
 		"2":          "\r\n\r\n\x00\r\nQUIT\n\x21\x11\x00\x0c\x7f\x00\x00\x01\x7f\x00\x00\x01\x9c\x40\x1e\x1f",
 	} {
-		srv, log := servertest.StartLogged(t, "--http-port", "0", "--tls-port", "0", "--tls-cert-file", cert, "--tls-key-file", key)
+		srv := servertest.Start(t, "--http-port", "0", "--tls-port", "0", "--tls-cert-file", cert, "--tls-key-file", key)
 		send := func(port int, request string) string {
 			c := servertest.Dial(t, net.JoinHostPort("127.0.0.1", strconv.Itoa(port)))
 			c.Send(header + request)
@@ -85,7 +85,7 @@ func TestProxyHeaderClosesTheConnection(t *testing.T) {
 		}
 		require.Equal(t, ":0\r\n", srv.Dial(t).Do("QLEN", "q"))
 		for _, protocol := range []string{"RESP", "HTTP", "TLS"} {
-			require.Equal(t, 1, strings.Count(log.String(), "protocol="+protocol), "version %s before %s", version, protocol)
+			require.Equal(t, 1, strings.Count(srv.Log.String(), "protocol="+protocol), "version %s before %s", version, protocol)
 		}
 	}
 }

@@ -77,7 +77,7 @@ func TestGetJobReply(t *testing.T) {
 func TestShowReply(t *testing.T) {
 	t.Parallel()
 	for _, proto := range []int{2, 3} {
-		c := dial(t, servertest.StartVirtual(t).Server, proto)
+		c := dial(t, servertest.StartManual(t).Server, proto)
 		node := decode(t, c.Do("CLUSTER", "MYID")).(string)
 		id := c.Job("q", "body", "DELAY", "50", "RETRY", "20", "TTL", "100")
 		got := decode(t, c.Do("SHOW", id)).([]any)

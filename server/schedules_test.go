@@ -14,17 +14,18 @@ import (
 
 // Many schedules that are due together all run, and the broker still stops.
 func TestSchedulesDueTogether(t *testing.T) {
-	t.Parallel()
-	p := servertest.Exec(t)
-	c, names := p.Dial(t), make([]string, 300)
-	for i := range names {
-		names[i] = strconv.Itoa(i)
-	}
-	servertest.Each(c, names, func(name string) []string {
-		return []string{"SCHEDULE", name, "* * * * * *", "q", "b", "0", "UNIQUE", name}
+	servertest.Virtual(t, func(t *testing.T) {
+		p := servertest.Start(t)
+		c, names := p.Dial(t), make([]string, 300)
+		for i := range names {
+			names[i] = strconv.Itoa(i)
+		}
+		servertest.Each(c, names, func(name string) []string {
+			return []string{"SCHEDULE", name, "* * * * * *", "q", "b", "0", "UNIQUE", name}
+		})
+		servertest.Until(t, "each has added its job", 5*time.Second, func() bool { return c.Do("QLEN", "q") == ":300\r\n" })
+		p.Stop(t)
 	})
-	servertest.Until(t, "each has added its job", 20*time.Second, func() bool { return c.Do("QLEN", "q") == ":300\r\n" })
-	require.Equal(t, 0, p.Terminate(t))
 }
 
 // In a database, a client sees and changes only the schedules of that database. Database 0 reaches all.
@@ -62,12 +63,13 @@ func TestCatchUpAsAValue(t *testing.T) {
 }
 
 func TestWarningOfASchedule(t *testing.T) {
-	t.Parallel()
-	p := servertest.Exec(t)
-	c := p.Dial(t)
-	require.Equal(t, "+OK\r\n", c.Do("SCHEDULE", "s", "*/90 * * * *", "q", "b", "0"))
-	require.Regexp(t, `(?s)^\*1\r\n\*16\r\n.*\r\nwarning\r\n.*@every 90m`, c.Do("SCHEDULES"))
-	servertest.Until(t, "it is logged", servertest.Timeout, func() bool { return strings.Contains(p.Log(), "a schedule may not mean") })
+	servertest.Virtual(t, func(t *testing.T) {
+		p := servertest.Start(t)
+		c := p.Dial(t)
+		require.Equal(t, "+OK\r\n", c.Do("SCHEDULE", "s", "*/90 * * * *", "q", "b", "0"))
+		require.Regexp(t, `(?s)^\*1\r\n\*16\r\n.*\r\nwarning\r\n.*@every 90m`, c.Do("SCHEDULES"))
+		servertest.Until(t, "it is logged", servertest.Timeout, func() bool { return strings.Contains(p.Log.String(), "a schedule may not mean") })
+	})
 }
 
 // A user with some queues sees and changes only the schedules that add jobs to these.
@@ -121,4 +123,30 @@ func TestInvalidSchedules(t *testing.T) {
 	at := time.Unix(seconds, 0).In(berlin)
 	require.Equal(t, "04:30:00", at.Format(time.TimeOnly))
 	require.True(t, at.After(time.Now()) && time.Until(at) < 75*time.Hour, "%v is the next working day", at)
+}
+
+// A schedule adds its job each time, also after a restart, until it is deleted.
+func TestSchedule(t *testing.T) {
+	servertest.Virtual(t, func(t *testing.T) {
+		p := servertest.Start(t, "--appendonly", "yes")
+		c := p.Dial(t)
+		require.Equal(t, "+OK\r\n", c.Do("SCHEDULE", "tick", "@every 1s", "q", "body", "0", "TTL", "60", "PRIORITY", "5"))
+		for range 2 {
+			got := c.Do("GETJOB", "TIMEOUT", "25000", "FROM", "q")
+			require.Contains(t, got, "body")
+			id := regexp.MustCompile(`D-\S+`).FindString(got)
+			require.Contains(t, c.Do("SHOW", id, "FULL"), "schedule tick 20")
+			require.Equal(t, ":1\r\n", c.Do("ACKJOB", id))
+		}
+		require.Contains(t, c.Do("SCHEDULES"), "@every 1s")
+		p.Stop(t)
+		p = p.Restart(t)
+		c = p.Dial(t)
+		require.Contains(t, c.Do("GETJOB", "TIMEOUT", "25000", "FROM", "q"), "body")
+		require.Equal(t, ":1\r\n", c.Do("UNSCHEDULE", "tick"))
+		require.Equal(t, ":0\r\n", c.Do("UNSCHEDULE", "tick"))
+		require.Equal(t, "*0\r\n", c.Do("SCHEDULES"))
+		c.Do("QPURGE", "q")
+		require.Equal(t, "*-1\r\n", c.Do("GETJOB", "TIMEOUT", "2100", "FROM", "q"))
+	})
 }

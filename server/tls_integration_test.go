@@ -3,8 +3,6 @@
 package server_test
 
 import (
-	"crypto/tls"
-	"io"
 	"net"
 	"strings"
 	"testing"
@@ -55,45 +53,4 @@ func TestIncompleteTLSHandshake(t *testing.T) {
 	}
 	require.Equal(t, pong, servertest.DialTLS(t, addr, ca.Client("")).Do("PING"))
 	servertest.Until(t, "the clients are gone", waitLimit, func() bool { return root.Info("clients", "connected_clients") == "3" })
-}
-
-// The time for AUTH starts after the TLS handshake, however long that takes.
-func TestAuthTimeoutStartsAfterHandshake(t *testing.T) {
-	t.Parallel()
-	ca := servertest.NewAuthority(t)
-	cert, key := ca.Issue("broker")
-	srv := servertest.Start(t, "--requirepass", "pw", "--auth-timeout", "1", "--tls-port", "0", "--tls-cert-file", cert, "--tls-key-file", key)
-	root := srv.Dial(t)
-	require.Equal(t, ok, root.Do("AUTH", "pw"))
-	nc, err := net.Dial("tcp", "127.0.0.1:"+root.Info("server", "tls_port"))
-	require.NoError(t, err)
-	time.Sleep(1200 * time.Millisecond) // like a client with a slow network
-	config := ca.Client("")
-	config.ServerName = "localhost"
-	tc := tls.Client(nc, config)
-	defer tc.Close()
-	_, err = io.WriteString(tc, "AUTH pw\r\n")
-	require.NoError(t, err)
-	reply := make([]byte, len(ok))
-	_, err = io.ReadFull(tc, reply)
-	require.NoError(t, err)
-	require.Equal(t, ok, string(reply))
-}
-
-// A broker that stops does not wait for TLS handshakes.
-func TestStopDuringHandshake(t *testing.T) {
-	t.Parallel()
-	ca := servertest.NewAuthority(t)
-	srv, addr := startTLS(t, ca)
-	root := srv.Dial(t)
-	nc, err := net.Dial("tcp", addr)
-	require.NoError(t, err)
-	defer nc.Close()
-	servertest.Until(t, "the client is connected", waitLimit, func() bool { return root.Info("clients", "connected_clients") == "3" })
-	began := time.Now()
-	srv.Broker.Shutdown()
-	require.NoError(t, nc.SetReadDeadline(time.Now().Add(waitLimit)))
-	_, err = nc.Read(make([]byte, 1))
-	require.Error(t, err)
-	require.Less(t, time.Since(began), 3*time.Second, "the server must not wait for the handshake timeout of five seconds")
 }

@@ -183,3 +183,47 @@ func TestRefusedTLSClientGetsReason(t *testing.T) {
 	require.Equal(t, pong, root.Do("PING"))
 	require.Equal(t, fmt.Sprint(1), root.Info("stats", "rejected_connections"))
 }
+
+// The time for AUTH starts after the TLS handshake, however long that takes.
+func TestAuthTimeoutStartsAfterHandshake(t *testing.T) {
+	servertest.Virtual(t, func(t *testing.T) {
+		ca := servertest.NewAuthority(t)
+		cert, key := ca.Issue("broker")
+		srv := servertest.Start(t, "--requirepass", "pw", "--auth-timeout", "1", "--tls-port", "0", "--tls-cert-file", cert, "--tls-key-file", key)
+		root := srv.Dial(t)
+		require.Equal(t, ok, root.Do("AUTH", "pw"))
+		nc, err := servertest.Connect(t.Context(), t, srv.IP().String()+":"+root.Info("server", "tls_port"))
+		require.NoError(t, err)
+		time.Sleep(1200 * time.Millisecond) // like a client with a slow network
+		config := ca.Client("")
+		config.ServerName = "localhost"
+		tc := tls.Client(nc, config)
+		defer tc.Close()
+		_, err = io.WriteString(tc, "AUTH pw\r\n")
+		require.NoError(t, err)
+		reply := make([]byte, len(ok))
+		_, err = io.ReadFull(tc, reply)
+		require.NoError(t, err)
+		require.Equal(t, ok, string(reply))
+	})
+}
+
+// A broker that stops does not wait for TLS handshakes.
+func TestStopDuringHandshake(t *testing.T) {
+	servertest.Virtual(t, func(t *testing.T) {
+		ca := servertest.NewAuthority(t)
+		cert, key := ca.Issue("broker")
+		srv := servertest.Start(t, "--tls-port", "7712", "--tls-cert-file", cert, "--tls-key-file", key)
+		root := srv.Dial(t)
+		nc, err := servertest.Connect(t.Context(), t, srv.IP().String()+":7712")
+		require.NoError(t, err)
+		defer nc.Close()
+		servertest.Until(t, "the client is connected", waitLimit, func() bool { return root.Info("clients", "connected_clients") == "2" })
+		began := time.Now()
+		srv.Broker.Shutdown()
+		require.NoError(t, nc.SetReadDeadline(time.Now().Add(waitLimit)))
+		_, err = nc.Read(make([]byte, 1))
+		require.Error(t, err)
+		require.Less(t, time.Since(began), time.Second, "the server must not wait for the handshake timeout of five seconds")
+	})
+}

@@ -87,8 +87,8 @@ var intended = []servertest.Difference{
 func TestTranscript(t *testing.T) {
 	t.Parallel()
 	require.LessOrEqual(t, len(intended), 25, "the differences should stay few")
-	srv := servertest.StartVirtual(t, "--cluster-name", "transcript") // its CLUSTER MEET must not join a broker on port 7711
-	control := srv.Dial(t)                                            // reads the state of the node; not part of the transcript
+	srv := servertest.StartManual(t, "--cluster-name", "transcript") // its CLUSTER MEET must not join a broker on port 7711
+	control := srv.Dial(t)                                           // reads the state of the node; not part of the transcript
 	r := servertest.Replay{
 		Nodes:    map[string]servertest.NodeName{"0": {ID: bulkOf(control.Do("CLUSTER", "MYID")), Port: srv.Addr[strings.LastIndexByte(srv.Addr, ':')+1:]}},
 		Intended: intended,

@@ -83,7 +83,7 @@ func TestWorkers(t *testing.T) {
 
 func TestWorkersLoseJobs(t *testing.T) {
 	t.Parallel()
-	s := servertest.StartVirtual(t)
+	s := servertest.StartManual(t)
 	c, w := s.Dial(t), named(t, s.Server, "w")
 	for _, end := range [][]string{{"ACKJOB"}, {"DELJOB"}, {"BURY"}, {"ENQUEUE"}, {"NACK"}, {"NACK", "DELAY", "100"}} {
 		queue := fmt.Sprint(end)

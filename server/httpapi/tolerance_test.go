@@ -11,8 +11,8 @@ import (
 
 func startLogged(t *testing.T) (*site, *servertest.Log) {
 	t.Helper()
-	srv, log := servertest.StartLogged(t, "--http-port", "0")
-	return &site{t, srv.Dial(t), ""}, log
+	srv := servertest.Start(t, "--http-port", "0")
+	return &site{t, srv.Dial(t), ""}, srv.Log
 }
 
 // A worker may give a job back as the object that it got. Fields of its own get a warning.

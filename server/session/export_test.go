@@ -1,3 +1,5 @@
+//go:build integration
+
 package session
 
 // These functions are for the tests. The tests need package command, which imports this package, so they are in package

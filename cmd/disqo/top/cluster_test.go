@@ -31,13 +31,6 @@ func drawn(p display, s *sample) string {
 	return text.String()
 }
 
-func TestQueuesOfTheCluster(t *testing.T) {
-	t.Parallel()
-	for _, scope := range []string{"node", "cluster"} {
-		t.Run(scope, func(t *testing.T) { testQueuesOfTheCluster(t, scope) })
-	}
-}
-
 func testQueuesOfTheCluster(t *testing.T, scope string) {
 	t.Parallel()
 	nodes := servertest.Cluster(t, 3, "--command-scope", scope)

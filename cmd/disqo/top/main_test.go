@@ -1,4 +1,4 @@
-package top_test
+package top
 
 import (
 	"testing"

@@ -15,7 +15,7 @@ import (
 // A full node says the same in top, INFO, the metrics and the log, and stays ready for consumers.
 func TestFullNode(t *testing.T) {
 	t.Parallel()
-	n, log := servertest.StartLogged(t, "--maxmemory", "4mb", "--http-port", "0")
+	n := servertest.Start(t, "--maxmemory", "4mb", "--http-port", "0")
 	c := n.Dial(t)
 	get := func(path string) string {
 		res, err := http.Get("http://127.0.0.1:" + c.Info("server", "http_port") + path)
@@ -39,10 +39,10 @@ func TestFullNode(t *testing.T) {
 	require.Equal(t, "+OK\r\n", c.Do("CONFIG", "RESETSTAT"))
 	require.Equal(t, "0", c.Info("stats", "refusals_memory"))
 	require.Contains(t, get("/metrics"), `disqo_refusals_total{cause="memory"} 1`)
-	servertest.Until(t, "the log names the queue", time.Minute, func() bool { return log.Has(`largest="exports (`) })
+	servertest.Until(t, "the log names the queue", time.Minute, func() bool { return n.Log.Has(`largest="exports (`) })
 
 	require.Equal(t, ":1\r\n", c.Do("ACKJOB", id))
-	servertest.Until(t, "the log has the end", time.Minute, func() bool { return log.Has("accepts new jobs again") })
-	require.Equal(t, 1, strings.Count(log.String(), "refuses new jobs"))
+	servertest.Until(t, "the log has the end", time.Minute, func() bool { return n.Log.Has("accepts new jobs again") })
+	require.Equal(t, 1, strings.Count(n.Log.String(), "refuses new jobs"))
 	require.NotContains(t, shownOnTerminal(sampleOf(t, n.Addr)), "refuses")
 }

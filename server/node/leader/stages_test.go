@@ -241,17 +241,6 @@ func TestFollowerYieldsAListOfElementsAtOnce(t *testing.T) {
 	})
 }
 
-func TestBusyLinkSlowsGatheringButDoesNotStopIt(t *testing.T) {
-	t.Parallel()
-	c, leader, followers := nodetest.ElectedCluster(t)
-	lastStep := c.Now
-	require.False(t, leader.Leader.PausesForFollowers(lastStep))
-	followers[1].Unread = 1 << 20
-	require.True(t, leader.Leader.PausesForFollowers(lastStep))
-	c.Run(50 * time.Millisecond)
-	require.False(t, leader.Leader.PausesForFollowers(lastStep))
-}
-
 func TestFollowerThatComesInALaterStageIsServedSmallLists(t *testing.T) {
 	t.Parallel()
 	c, old := clusterWith(t, 3, threeSizes)

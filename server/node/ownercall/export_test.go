@@ -1,3 +1,5 @@
+//go:build integration
+
 package ownercall
 
 import "github.com/disqo/disqo/store/nodeset"

@@ -1,3 +1,5 @@
+//go:build integration
+
 package persistence
 
 import "github.com/disqo/disqo/store/jobid"

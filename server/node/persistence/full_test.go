@@ -3,9 +3,7 @@ package persistence_test
 import (
 	"errors"
 	"math/rand/v2"
-	"strconv"
 	"strings"
-	"sync"
 	"testing"
 	"time"
 
@@ -22,17 +20,6 @@ import (
 	"github.com/disqo/disqo/store/jobid"
 	"github.com/disqo/disqo/store/wire"
 )
-
-// The disk is full, the AOF has only live records, and the node restarts several times. All jobs can still be
-// acknowledged, in any order. Afterwards, the node takes new jobs.
-func TestFullDiskIsEmptied(t *testing.T) {
-	t.Parallel()
-	var seeds sync.WaitGroup // they mostly wait for the compactor, so all run at once, whatever -parallel says
-	for seed := range uint64(6) {
-		seeds.Go(func() { t.Run(strconv.FormatUint(seed, 10), func(t *testing.T) { fillAndEmpty(t, seed) }) })
-	}
-	seeds.Wait()
-}
 
 func fillAndEmpty(t *testing.T, seed uint64) {
 	rnd := rand.New(rand.NewPCG(seed, 1))

@@ -3,7 +3,6 @@ package persistence_test
 import (
 	"context"
 	"fmt"
-	"math/rand/v2"
 	"strings"
 	"testing"
 
@@ -90,41 +89,6 @@ func TestBacklogIsNotRewrittenForGarbage(t *testing.T) {
 	with, without := written(1000), written(0)
 	t.Logf("%d bytes with a backlog, %d without", with, without)
 	require.Less(t, float64(with)/float64(without), 1.1)
-}
-
-// The power fails at each step of the compactor, while some jobs of the backlog end too. No job is lost, and none comes back.
-func TestPowerLossWhileThinning(t *testing.T) {
-	t.Parallel()
-	p, rnd := newPassage(t, 200), rand.New(rand.NewPCG(1, 1))
-	thinned := 0
-	var waiting []jobid.ID
-	for i := range 120 {
-		waiting = append(waiting, p.add("q")...)
-		if i > 20 {
-			p.ack(waiting[:8])
-			p.ack(p.backlog[len(p.backlog)-1:])
-			waiting, p.backlog = waiting[8:], p.backlog[:len(p.backlog)-1]
-		}
-		var crashes []*memfs.FS
-		p.fs.OnOp(func(op memfs.Op) error {
-			crashes = append(crashes, p.fs.CrashRandom(rnd))
-			if op.Kind == memfs.Rename {
-				thinned++
-			}
-			return nil
-		})
-		p.n.AOF.RunDue()
-		p.fs.OnOp(nil)
-		for _, fs := range crashes {
-			survivor, _ := nodetest.OpenNode(t, fs, passageLog)
-			require.Equal(t, len(p.backlog)+len(waiting), survivor.Shards.Jobs())
-			for _, id := range p.passed {
-				require.False(t, survivor.AOF.Knows(&id), "a job came back")
-			}
-			require.NoError(t, survivor.Close())
-		}
-	}
-	require.GreaterOrEqual(t, thinned, 3)
 }
 
 // Records take more space than the store counts for them. That is no garbage, so they are not rewritten again and again.

@@ -8,9 +8,12 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/disqo/disqo/server/node/nodetest"
-	"github.com/disqo/disqo/server/node/publish"
 	"github.com/disqo/disqo/store/wire"
 )
+
+const publishBacklog = 16 << 20
+
+const countHead = 1 + 8
 
 // A message goes once to each linked node.
 func TestPublish(t *testing.T) {
@@ -27,7 +30,7 @@ func TestPublish(t *testing.T) {
 	c.Run(time.Second)
 	require.Equal(t, [][]string{nil, {"news: one", ": ", "news: two"}, nil}, got)
 
-	c.Nodes[1].Waiting = publish.PublishBacklog
+	c.Nodes[1].Waiting = publishBacklog
 	c.Nodes[0].Publisher.Publish([]byte("news"), []byte("three"))
 	c.Run(time.Second)
 	require.Len(t, got[1], 3, "jobs must have space in the outbox")
@@ -64,7 +67,7 @@ func TestSubscribersElsewhere(t *testing.T) {
 	c.Run(time.Second)
 	require.Equal(t, 2, b.Publisher.SubscribersElsewhere(news))
 
-	b.Receive(a.Self.NodeID(), 1, byte(wire.KindSubscribers), make([]byte, publish.CountHead-1))
+	b.Receive(a.Self.NodeID(), 1, byte(wire.KindSubscribers), make([]byte, countHead-1))
 	invalid, _ := b.BadMessages()
 	require.Equal(t, int64(1), invalid)
 }

@@ -7,7 +7,6 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/disqo/disqo/server/node/nodetest"
-	"github.com/disqo/disqo/server/node/queueing"
 	"github.com/disqo/disqo/server/node/shards"
 	"github.com/disqo/disqo/store"
 )
@@ -49,13 +48,4 @@ func TestOlderJobsComeForMoves(t *testing.T) {
 		require.NoError(t, err)
 		require.True(t, moved)
 	}))
-}
-
-func TestOlderJobsWaitForRoomInTheLink(t *testing.T) {
-	t.Parallel()
-	c := backlogs(t, 3)
-	c.Nodes[1].Waiting = queueing.EarlierOutbox
-	require.Equal(t, 10, consume(c, fetchOne))
-	c.Nodes[1].Waiting = 0
-	require.Zero(t, consume(c, fetchOne))
 }

@@ -1,3 +1,5 @@
+//go:build integration
+
 package queueing
 
 // The tests run whole nodes, so they are outside of the package. This file shows them what else they need.

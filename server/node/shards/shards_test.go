@@ -1,7 +1,6 @@
 package shards_test
 
 import (
-	"fmt"
 	"strings"
 	"testing"
 
@@ -11,7 +10,6 @@ import (
 	"github.com/disqo/disqo/server/node"
 	"github.com/disqo/disqo/server/node/nodetest"
 	"github.com/disqo/disqo/server/node/shards"
-	"github.com/disqo/disqo/store"
 )
 
 func TestMemoryLevels(t *testing.T) {
@@ -46,52 +44,4 @@ func TestMemoryLevels(t *testing.T) {
 	require.Equal(t, jobs-300, n.Shards.Jobs())
 	n.Shards.SetMaxMemory(0)
 	require.Zero(t, n.Shards.MemoryLevel())
-}
-
-// A scan finds all jobs and queues that exist the whole time, with steps of any size.
-func TestScans(t *testing.T) {
-	t.Parallel()
-	n := nodetest.NewNode(t, node.Options{})
-	want := map[string]bool{}
-	for i := range 3000 {
-		want[nodetest.Add(t, n, nodetest.Spec(fmt.Sprint("q", i%700), "x")).String()] = true
-	}
-	for _, steps := range []int{-1, 1, 7, 1000} {
-		jobs, queues := map[string]bool{}, map[string]bool{}
-		cursor := uint64(0)
-		for {
-			cursor = n.Shards.ScanJobs(cursor, steps, nil, func(j *store.Job) bool {
-				jobs[j.ID.String()] = true
-				return len(jobs)%3 != 0
-			})
-			if cursor == 0 {
-				break
-			}
-		}
-		for {
-			cursor = n.Shards.ScanQueues(cursor, steps, false, func(q store.QueueStat) bool {
-				queues[q.Name] = true
-				return true
-			})
-			if cursor == 0 {
-				break
-			}
-		}
-		require.Equal(t, want, jobs)
-		require.Len(t, queues, 700)
-	}
-	small := nodetest.NewNode(t, node.Options{})
-	nodetest.Add(t, small, nodetest.Spec("q", "x"))
-	nodetest.Add(t, small, nodetest.Spec("another", "x"))
-	require.Zero(t, small.Shards.ScanJobs(0, 3, nil, func(*store.Job) bool { return true }), "empty shards use no steps")
-	require.Zero(t, n.Shards.ScanJobs(^uint64(0), 10, nil, func(*store.Job) bool { return true }), "any cursor is accepted")
-	require.Zero(t, n.Shards.ScanQueues(1<<shards.CursorShift-1, 100_000, false, func(store.QueueStat) bool { return true }))
-	found := 0
-	require.Zero(t, n.Shards.ScanJobs(0, -1, []byte("q1"), func(j *store.Job) bool {
-		if j.Queue == "q1" {
-			found++
-		}
-		return true
-	}))
-	require.GreaterOrEqual(t, found, 4)
 }

@@ -1,3 +1,5 @@
+//go:build integration
+
 package beanstalk
 
 import (
@@ -64,9 +66,9 @@ func TestLocalClientNeedsNoPassword(t *testing.T) {
 
 func TestUserThatIsOff(t *testing.T) {
 	t.Parallel()
-	s, log := servertest.StartLogged(t, withPort("--beanstalk-user", "mailer", "--user", "mailer", "off")...)
+	s := servertest.Start(t, withPort("--beanstalk-user", "mailer", "--user", "mailer", "off")...)
 	connect(t, s).ends("INTERNAL_ERROR\r\n")
-	require.Contains(t, log.String(), "set beanstalk-user")
+	require.Contains(t, s.Log.String(), "set beanstalk-user")
 }
 
 func TestWebFormAddsNoJob(t *testing.T) {

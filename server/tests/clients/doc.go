@@ -1,6 +1,6 @@
 // Package clients tests client libraries for Redis with a broker, without any special settings. To run one test:
 //
-//	go test ./server/tests/clients -run TestGoRedis -v
+//	go test -tags integration ./server/tests/clients -run TestGoRedis -v
 //
 // The Go libraries and redis-py run against a real process. For other libraries, replay_test.go sends the commands that
 // they send when they connect, as recorded on the network.

@@ -1,9 +1,6 @@
-// Package clustered tests clusters of brokers through their clients: copies, acknowledgements, nodes that leave, stop,
-// freeze or are disconnected, and the protection of the traffic between nodes. To run one test:
+// Package clustered tests clusters of whole brokers through their clients: copies, acknowledgements, nodes that leave, stop,
+// crash or are cut off, and the protection of the traffic between nodes. All its tests run in virtual time; see servertest.Virtual.
+// Package processes has those that need signals or the kernel's sockets.
 //
-//	go test -tags integration ./server/tests/clustered -run TestCopiesAreMade -v
-//
-// Most tests depend on real time, so only those in basics_test.go run without the tag.
-//
-// Start with helpers_test.go, which has the type testCluster, and proxy_test.go, which can disconnect nodes.
+// Start with helpers_test.go, which has the type testCluster, and faults_test.go, which cuts links and restarts nodes.
 package clustered

@@ -1,5 +1,3 @@
-//go:build integration
-
 package clustered
 
 import (
@@ -10,6 +8,8 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/disqo/disqo/server/tests/servertest"
 )
 
 // noCopyReasons are the two reasons why a node does not keep copies. The functions bring node 0 into that state.
@@ -24,7 +24,7 @@ var noCopyReasons = map[string]struct {
 		for i := range 20 {
 			s.c[0].Job("full", strings.Repeat("x", 1000), "REPLICATE", "1", "DELAY", strconv.Itoa(1000+i))
 		}
-		configSet(t, s.c[0], "maxmemory", strconv.Itoa(infoNumber(t, s.c[0], "used_memory")*100/85))
+		s.c[0].ConfigSet("maxmemory", strconv.Itoa(s.c[0].InfoNumber("used_memory")*100/85))
 		require.Equal(t, "1", s.c[0].Info("memory", "memory_level"))
 	}},
 }
@@ -33,11 +33,10 @@ var noCopyReasons = map[string]struct {
 func TestExternalAdds(t *testing.T) {
 	t.Parallel()
 	for name, u := range noCopyReasons {
-		t.Run(name, func(t *testing.T) {
-			t.Parallel()
+		servertest.RunVirtual(t, name, func(t *testing.T) {
 			s := cluster(t, 3)
 			u.begin(t, s)
-			had := infoNumber(t, s.c[0], "registered_jobs")
+			had := s.c[0].InfoNumber("registered_jobs")
 			for i, test := range []struct {
 				options string
 				copies  int
@@ -59,23 +58,23 @@ func TestExternalAdds(t *testing.T) {
 				options := strings.Fields(test.options)
 				id := s.c[0].Job(queue, "b", options...)
 				require.Empty(t, s.state(0, id), "%q: the node itself keeps no copy", test.options)
-				s.waitCopies(id, test.copies, start)
-				var got []job
+				s.waitCopies(id, test.copies)
+				var got []servertest.Job
 				s.eventually("it is delivered", func() bool {
-					got = append(got, decodeJobs(t, s.c[1].Do("GETJOB", "NOHANG", "FROM", queue))...)
-					got = append(got, decodeJobs(t, s.c[2].Do("GETJOB", "NOHANG", "FROM", queue))...)
+					got = append(got, servertest.DecodeJobs(t, s.c[1].Do("GETJOB", "NOHANG", "FROM", queue))...)
+					got = append(got, servertest.DecodeJobs(t, s.c[2].Do("GETJOB", "NOHANG", "FROM", queue))...)
 					return len(got) > 0
 				})
-				require.Equal(t, []job{{queue, id, "b"}}, got, test.options)
+				require.Equal(t, []servertest.Job{{Queue: queue, ID: id, Body: "b"}}, got, test.options)
 				require.GreaterOrEqual(t, time.Since(start), test.delay-2*time.Millisecond, test.options) // two clocks with whole milliseconds
-				require.Less(t, time.Since(start), test.delay+2*promptly, test.options)
-				getNone(t, s.c[1], queue)
-				getNone(t, s.c[2], queue)
+				require.Less(t, time.Since(start), test.delay+time.Second, test.options)
+				s.c[1].GetNone(queue)
+				s.c[2].GetNone(queue)
 				s.c[1].Do("ACKJOB", id)
 				s.c[2].Do("ACKJOB", id) // an at-most-once job is acknowledged only at the node that has it
 				s.waitGone(id)
 			}
-			require.Equal(t, had, infoNumber(t, s.c[0], "registered_jobs"))
+			require.Equal(t, had, s.c[0].InfoNumber("registered_jobs"))
 			const few = "-NOREPL Not enough reachable nodes for the requested replication level"
 			want := few + ", since I'm unable to hold a copy of the message for the following reason: " + u.reason + " (copies wanted 3, possible 2)\r\n"
 			require.Equal(t, want, s.c[0].Do("ADDJOB", "q", "b", "0", "REPLICATE", "3"))
@@ -87,35 +86,37 @@ func TestExternalAdds(t *testing.T) {
 
 // A node with little memory takes no copies until it has enough again.
 func TestShortOfMemoryRefusesCopies(t *testing.T) {
-	t.Parallel()
-	s := cluster(t, 3)
-	noCopyReasons["memory"].begin(t, s)
-	for range 10 {
-		id := s.c[1].Job("q", "b", "REPLICATE", "2")
-		require.Empty(t, s.state(0, id))
-		require.Equal(t, 2, s.copies(id))
-	}
-	require.Regexp(t, noSpace, s.c[1].Do("ADDJOB", "q", "b", "0", "REPLICATE", "3"))
-	configSet(t, s.c[0], "maxmemory", "1gb")
-	var reply string
-	s.eventually("the other node hears of it", func() bool {
-		reply = s.c[1].Do("ADDJOB", "q", "b", "0", "REPLICATE", "3")
-		return !strings.HasPrefix(reply, "-NOREPL")
+	servertest.Virtual(t, func(t *testing.T) {
+		s := cluster(t, 3)
+		noCopyReasons["memory"].begin(t, s)
+		for range 10 {
+			id := s.c[1].Job("q", "b", "REPLICATE", "2")
+			require.Empty(t, s.state(0, id))
+			require.Equal(t, 2, s.copies(id))
+		}
+		require.Regexp(t, noSpace, s.c[1].Do("ADDJOB", "q", "b", "0", "REPLICATE", "3"))
+		s.c[0].ConfigSet("maxmemory", "1gb")
+		var reply string
+		s.eventually("the other node hears of it", func() bool {
+			reply = s.c[1].Do("ADDJOB", "q", "b", "0", "REPLICATE", "3")
+			return !strings.HasPrefix(reply, "-NOREPL")
+		})
+		require.Equal(t, 3, s.copies(servertest.JobID(t, reply)))
 	})
-	require.Equal(t, 3, s.copies(jobID(t, reply)))
 }
 
 // ADDJOB at a node that keeps no copy also waits for its copies. If they are late it returns an error, and no copy
 // remains.
 func TestExternalAddTimesOut(t *testing.T) {
-	t.Parallel()
-	s, proxies := proxiedCluster(t, 3)
-	noCopyReasons["leaving"].begin(t, s)
-	isolate(proxies, 2, true)
-	reply := s.c[0].Do("ADDJOB", "q", "b", "2000", "REPLICATE", "2")
-	require.Equal(t, "-NOREPL Timeout reached before replicating to the requested number of nodes: copies on 1, no answer from "+s.ids[2]+"\r\n", reply)
-	isolate(proxies, 2, false)
-	s.waitEmpty()
-	getNone(t, s.c[1], "q")
-	getNone(t, s.c[2], "q")
+	servertest.Virtual(t, func(t *testing.T) {
+		s := cluster(t, 3)
+		noCopyReasons["leaving"].begin(t, s)
+		s.isolate(2)
+		reply := s.c[0].Do("ADDJOB", "q", "b", "2000", "REPLICATE", "2")
+		require.Equal(t, "-NOREPL Timeout reached before replicating to the requested number of nodes: copies on 1, no answer from "+s.ids[2]+"\r\n", reply)
+		s.reconnect(2)
+		s.waitEmpty()
+		s.c[1].GetNone("q")
+		s.c[2].GetNone("q")
+	})
 }

@@ -1,5 +1,3 @@
-//go:build integration
-
 package clustered
 
 import (
@@ -14,35 +12,25 @@ import (
 	"github.com/disqo/disqo/server/tests/servertest"
 )
 
-// startNodes starts three nodes that know each other.
-func startNodes(t *testing.T, directives ...string) (nodes []*servertest.Process, clients []*servertest.Client) {
-	var addrs []string
-	for range 3 {
-		p := servertest.Exec(t, directives...)
-		nodes, addrs, clients = append(nodes, p), append(addrs, p.Addr), append(clients, p.Dial(t))
-	}
-	servertest.JoinAt(t, addrs...)
-	return nodes, clients
-}
-
 // A producer that adds a unique job at another node gets the id of the first one, and hears there how the job ends.
 func TestUniqueJobAndItsEndAtOtherNodes(t *testing.T) {
-	t.Parallel()
-	_, c := startNodes(t)
-	id := strings.TrimSpace(c[0].Do("ADDJOB", "q", "b", "0", "REPLICATE", "1", "UNIQUE", "k"))
-	for range 2 {
-		for _, other := range c {
-			require.Equal(t, id, strings.TrimSpace(other.Do("ADDJOB", "q", "b", "0", "UNIQUE", "k")))
+	servertest.Virtual(t, func(t *testing.T) {
+		c := cluster(t, 3).c
+		id := strings.TrimSpace(c[0].Do("ADDJOB", "q", "b", "1000", "REPLICATE", "1", "UNIQUE", "k"))
+		for range 2 {
+			for _, other := range c {
+				require.Equal(t, id, strings.TrimSpace(other.Do("ADDJOB", "q", "b", "1000", "UNIQUE", "k")))
+			}
 		}
-	}
-	c[2].Send("PING\r\nWAITJOB " + id[1:] + " 20000\r\n")
-	require.Equal(t, "+PONG\r\n", c[2].Raw(), "replies are sent when all commands that have arrived are begun")
-	require.Contains(t, c[1].Do("GETJOB", "TIMEOUT", "25000", "FROM", "q"), id[1:])
-	c[2].Silent(200 * time.Millisecond) // the job has moved, but not ended
-	c[0].Do("ACKJOB", id[1:])
-	require.Equal(t, "$4\r\ndone\r\n", c[2].Raw())
-	servertest.Until(t, "the key is free", waitTimeout, func() bool {
-		return strings.TrimSpace(c[1].Do("ADDJOB", "q", "b", "0", "UNIQUE", "k")) != id
+		c[2].Send("PING\r\nWAITJOB " + id[1:] + " 20000\r\n")
+		require.Equal(t, "+PONG\r\n", c[2].Raw(), "replies are sent when all commands that have arrived are begun")
+		require.Contains(t, c[1].Do("GETJOB", "TIMEOUT", "9000", "FROM", "q"), id[1:])
+		c[2].Silent(200 * time.Millisecond) // the job has moved, but not ended
+		c[0].Do("ACKJOB", id[1:])
+		require.Equal(t, "$4\r\ndone\r\n", c[2].Raw())
+		servertest.Until(t, "the key is free", atOnce, func() bool {
+			return strings.TrimSpace(c[1].Do("ADDJOB", "q", "b", "1000", "UNIQUE", "k")) != id
+		})
 	})
 }
 
@@ -79,4 +67,26 @@ func runsWithJob(t *testing.T, c *servertest.Client) (runs []int64) {
 	}
 	slices.Sort(runs)
 	return runs
+}
+
+// A schedule adds one job each second, and counts no run that added none. When a node is killed, another one goes on.
+// Runs may be left out only until it has taken over.
+func TestScheduleOfCluster(t *testing.T) {
+	servertest.Virtual(t, func(t *testing.T) {
+		s := cluster(t, 3, "--cluster-node-timeout", "1000")
+		c := s.c
+		require.Equal(t, "+OK\r\n", c[0].Do("SCHEDULE", "tick", "* * * * * *", "q", "b", "1000", "RETRY", "60"))
+		survivor := c[2] // has a copy of each job
+		runs := waitForRuns(t, survivor, 0)
+		require.Len(t, runs, int(runs[len(runs)-1]-runs[0]+1), "a run is missing: %v", runs)
+		for _, n := range s.nodes[:2] {
+			n.Kill(t)
+			waitForRuns(t, survivor, time.Now().Unix())
+		}
+
+		schedule := servertest.Decode(t, survivor.Do("SCHEDULES")).([]any)[0].([]any)
+		field := func(name string) int64 { return schedule[slices.Index(schedule, any(name))+1].(int64) }
+		runs = runsWithJob(t, survivor)
+		require.Equal(t, field("runs"), int64(slices.Index(runs, field("last"))+1), "jobs of the counted runs: %v of %v", runs, schedule)
+	})
 }

@@ -7,25 +7,28 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/disqo/disqo/server/tests/servertest"
 )
 
 func TestLargeBodiesInCluster(t *testing.T) {
-	t.Parallel()
-	s := cluster(t, 1)
-	var want []string
-	for i := range 12 {
-		id := s.c[0].Job("mail", strings.Repeat("needl", 150_000)+[]string{"e", "x"}[i%2]+strings.Repeat(".", 1000))
-		if i%2 == 0 {
-			want = append(want, id)
+	servertest.Virtual(t, func(t *testing.T) {
+		s := cluster(t, 1)
+		var want []string
+		for i := range 12 {
+			id := s.c[0].Job("mail", strings.Repeat("needl", 150_000)+[]string{"e", "x"}[i%2]+strings.Repeat(".", 1000))
+			if i%2 == 0 {
+				want = append(want, id)
+			}
 		}
-	}
-	require.ElementsMatch(t, want, scanAll(t, s.c[0], "JSCAN COUNT 1 MATCH *needle*"))
-	require.ElementsMatch(t, want, scanAll(t, s.c[0], "JSCAN BUSYLOOP MATCH *needle*"))
-	c := s.withEmptyNode()
-	require.ElementsMatch(t, want, scanAll(t, c, "JSCAN CLUSTER MATCH *needle*"))
-	require.Len(t, scanAll(t, c, "JSCAN CLUSTER REPLY full"), 12)
+		require.ElementsMatch(t, want, scanAll(t, s.c[0], "JSCAN COUNT 1 MATCH *needle*"))
+		require.ElementsMatch(t, want, scanAll(t, s.c[0], "JSCAN BUSYLOOP MATCH *needle*"))
+		c := s.withEmptyNode()
+		require.ElementsMatch(t, want, scanAll(t, c, "JSCAN CLUSTER MATCH *needle*"))
+		require.Len(t, scanAll(t, c, "JSCAN CLUSTER REPLY full"), 12)
 
-	configSet(t, c, "client-output-buffer-limit", "normal 2mb 0 0")
-	require.Len(t, scanAll(t, c, "JSCAN CLUSTER REPLY all"), 12)
-	require.Regexp(t, "^-ERR the reply would exceed", c.Do("JSCAN", "CLUSTER", "BUSYLOOP", "REPLY", "all"))
+		c.ConfigSet("client-output-buffer-limit", "normal 2mb 0 0")
+		require.Len(t, scanAll(t, c, "JSCAN CLUSTER REPLY all"), 12)
+		require.Regexp(t, "^-ERR the reply would exceed", c.Do("JSCAN", "CLUSTER", "BUSYLOOP", "REPLY", "all"))
+	})
 }

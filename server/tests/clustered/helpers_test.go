@@ -2,23 +2,20 @@ package clustered
 
 import (
 	"fmt"
+	"slices"
 	"strconv"
-	"strings"
 	"testing"
 	"time"
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/disqo/disqo/server/tests/process"
 	"github.com/disqo/disqo/server/tests/servertest"
 )
 
-const (
-	waitTimeout = servertest.Timeout // for conditions that are true soon, on a busy machine
-	promptly    = 10 * time.Second   // for what must not wait for the default cluster-node-timeout or shutdown-timeout
-)
+// atOnce is enough for a few round trips, but not for a timer.
+const atOnce = 20 * servertest.Delay
 
-// testCluster is a cluster with a connection to each node.
+// testCluster is a cluster in virtual time, with a connection to each node.
 type testCluster struct {
 	t     *testing.T
 	nodes []*servertest.Server
@@ -47,114 +44,82 @@ func connect(t *testing.T, nodes []*servertest.Server) *testCluster {
 // eventually waits until a condition is true.
 func (s *testCluster) eventually(what string, holds func() bool) {
 	s.t.Helper()
-	servertest.Until(s.t, what, waitTimeout, holds)
-}
-
-// showJob returns the reply to SHOW, or nil if the node does not know the job.
-func showJob(t testing.TB, c *servertest.Client, id string) map[string]any {
-	t.Helper()
-	list, ok := servertest.Decode(t, c.Do("SHOW", id)).([]any)
-	if !ok {
-		return nil
-	}
-	m := map[string]any{}
-	for i := 0; i < len(list); i += 2 {
-		m[list[i].(string)] = list[i+1]
-	}
-	return m
+	servertest.Until(s.t, what, servertest.Timeout, holds)
 }
 
 // state returns the state of a job at a node, or "" if the node does not know it.
 func (s *testCluster) state(node int, id string) string {
 	s.t.Helper()
-	m := showJob(s.t, s.c[node], id)
+	m := s.c[node].Fields("SHOW", id)
 	if m == nil {
 		return ""
 	}
 	return m["state"].(string)
 }
 
-// infoNumber returns a number from INFO.
-func infoNumber(t testing.TB, c *servertest.Client, field string) int {
-	t.Helper()
-	n, err := strconv.Atoi(c.Info("default", field))
-	require.NoError(t, err, field)
+// copies returns how many nodes have a copy of a job that is not acknowledged.
+func (s *testCluster) copies(id string) int {
+	s.t.Helper()
+	return s.countStates(id, "wait-repl", "active", "queued")
+}
+
+// waitCopies waits until a job has this many copies, and checks that it has no more.
+func (s *testCluster) waitCopies(id string, want int) {
+	s.t.Helper()
+	s.eventually(fmt.Sprintf("%d copies of %s", want, id), func() bool { return s.copies(id) >= want })
+	require.Equal(s.t, want, s.copies(id))
+}
+
+// noSpace matches the reply to ADDJOB if other nodes refuse a copy: before and after they have said that their memory
+// is used up.
+const noSpace = `^-NOREPL (no other node can hold a copy now: they have no memory or disk space left, or have paused the queue|` +
+	`Not enough reachable nodes for the requested replication level \(.*, other nodes out of memory \d\))\r\n$`
+
+// countStates returns on how many nodes a job is in one of these states.
+func (s *testCluster) countStates(id string, states ...string) (n int) {
+	s.t.Helper()
+	for i := range s.c {
+		if slices.Contains(states, s.state(i, id)) {
+			n++
+		}
+	}
 	return n
 }
 
-// job is a job that GETJOB returned.
-type job struct{ queue, id, body string }
-
-// decodeJobs decodes the reply to GETJOB.
-func decodeJobs(t testing.TB, raw string) (out []job) {
-	t.Helper()
-	list, ok := servertest.Decode(t, raw).([]any)
-	if !ok {
-		require.Equal(t, "*-1\r\n", raw)
-	}
-	for _, j := range list {
-		f := j.([]any)
-		out = append(out, job{f[0].(string), f[1].(string), f[2].(string)})
-	}
-	return out
+// waitGone waits until no node knows a job.
+func (s *testCluster) waitGone(id string) {
+	s.t.Helper()
+	s.eventually("nobody knows "+id, func() bool { return s.countStates(id, "wait-repl", "active", "queued", "dead", "acked") == 0 })
 }
 
-// getOne fetches one job, which must come soon.
-func getOne(t testing.TB, c *servertest.Client, queue string) job {
-	t.Helper()
-	got := decodeJobs(t, c.Do("GETJOB", "TIMEOUT", "25000", "FROM", queue))
-	require.Len(t, got, 1)
-	return got[0]
-}
+// emptyTimeout is how long a node may keep an acknowledgement without a fault. A node gives up a holder that is no
+// longer in the cluster after half a minute, because gossip may still bring it back. After that, another node that has
+// not given up yet can send the acknowledgement again.
+const emptyTimeout = time.Minute
 
-// showFull returns the reply to SHOW or QSTAT with FULL. It is empty if the node does not know the job or queue.
-func showFull(t testing.TB, c *servertest.Client, command, what string) map[string]any {
-	t.Helper()
-	list, _ := servertest.Decode(t, c.Do(command, what, "FULL")).([]any)
-	m := map[string]any{}
-	for i := 0; i < len(list); i += 2 {
-		m[list[i].(string)] = list[i+1]
+// waitEmpty waits until no node has a job or an acknowledgement.
+func (s *testCluster) waitEmpty() {
+	s.t.Helper()
+	for i, c := range s.c {
+		servertest.Until(s.t, "node "+strconv.Itoa(i)+" holds nothing", emptyTimeout, func() bool { return c.InfoNumber("registered_jobs") == 0 })
 	}
-	return m
 }
 
-// startProcesses starts a cluster whose nodes have their own processes, on ports where they can be restarted.
-func startProcesses(t *testing.T, n int, directives ...string) []*servertest.Process {
-	t.Helper()
-	var list []*servertest.Process
-	var addrs []string
-	for range n {
-		p := servertest.Exec(t, append([]string{"--port", strconv.Itoa(process.FreePort())}, directives...)...)
-		list = append(list, p)
-		addrs = append(addrs, p.Addr)
+// leader waits until some nodes agree on one of them as the leader, and returns its number. Without numbers, these are all.
+func (s *testCluster) leader(nodes ...int) (leader int) {
+	s.t.Helper()
+	if nodes == nil {
+		for i := range s.nodes {
+			nodes = append(nodes, i)
+		}
 	}
-	servertest.JoinAt(t, addrs...)
-	return list
-}
-
-// dialAll connects to processes.
-func dialAll(t *testing.T, list []*servertest.Process) *testCluster {
-	t.Helper()
-	s := &testCluster{t: t}
-	for _, p := range list {
-		c := p.Dial(t)
-		s.c = append(s.c, c)
-		s.ids = append(s.ids, c.Self().ID)
-	}
-	return s
-}
-
-// do sends commands as one pipeline, and returns the replies.
-func do(t testing.TB, c *servertest.Client, commands ...string) (replies []any) {
-	t.Helper()
-	for _, raw := range servertest.Each(c, commands, strings.Fields) {
-		replies = append(replies, servertest.Decode(t, raw))
-	}
-	return replies
-}
-
-// requireReplies sends commands as one pipeline, and compares the replies as fmt prints them.
-func requireReplies(t testing.TB, c *servertest.Client, want string, commands ...string) {
-	t.Helper()
-	require.Equal(t, "["+want+"]", fmt.Sprint(do(t, c, commands...)))
+	s.eventually("the nodes agree on a leader", func() bool {
+		id, _ := s.nodes[nodes[0]].Broker.Node.Leader.ID()
+		leader = slices.Index(s.ids, id)
+		return slices.Contains(nodes, leader) && !slices.ContainsFunc(nodes, func(i int) bool {
+			other, _ := s.nodes[i].Broker.Node.Leader.ID()
+			return other != id || s.nodes[i].Broker.Node.Leader.VacantSince() != 0
+		})
+	})
+	return leader
 }

@@ -1,5 +1,3 @@
-//go:build integration
-
 package clustered
 
 import (
@@ -18,17 +16,16 @@ func TestLimitsQuotaAtAnyNode(t *testing.T) {
 	t.Parallel()
 	for _, copies := range []string{"1", "2", "3"} {
 		for setting, perJob := range map[string]int{"MAXJOBS": 1, "MAXBYTES": len(quotaBody)} {
-			t.Run(setting+" REPLICATE "+copies, func(t *testing.T) {
-				t.Parallel()
+			servertest.RunVirtual(t, setting+" REPLICATE "+copies, func(t *testing.T) {
 				s := cluster(t, 3)
 				var ids []string
 				for _, c := range s.c {
 					for _, delay := range []string{"0", "0", "3600", "3600"} {
 						ids = append(ids, c.Job("q", quotaBody, "REPLICATE", copies, "DELAY", delay))
 					}
-					getOne(t, c, "q")
+					c.GetOne("q")
 				}
-				setQuota := func(jobs int) { requireReplies(t, s.c[1], "OK", fmt.Sprint("QSET q ", setting, " ", jobs*perJob)) }
+				setQuota := func(jobs int) { s.c[1].Expect("OK", fmt.Sprint("QSET q ", setting, " ", jobs*perJob)) }
 				setQuota(len(ids) - 2)
 				s.awaitQuota(true)
 				s.c[0].Job("other", quotaBody)
@@ -37,7 +34,7 @@ func TestLimitsQuotaAtAnyNode(t *testing.T) {
 				setQuota(len(ids) - 2)
 				s.awaitQuota(true)
 				for i, id := range ids[:8] {
-					requireReplies(t, s.c[i/4], "1", "ACKJOB "+id)
+					s.c[i/4].Expect("1", "ACKJOB "+id)
 				}
 				s.awaitQuota(false)
 			})
@@ -54,7 +51,7 @@ func (s *testCluster) awaitQuota(full bool) {
 		s.eventually(fmt.Sprint("node ", i, " finds the queue full: ", full), func() bool {
 			reply := c.Do("ADDJOB", "q", quotaBody, "0", "REPLICATE", "1")
 			if reply[0] == '+' {
-				requireReplies(s.t, c, "1", "DELJOB "+jobID(s.t, reply))
+				c.Expect("1", "DELJOB "+servertest.JobID(s.t, reply))
 				return !full
 			}
 			servertest.Replied(s.t, "-MAXLEN the queue would exceed its quota ...", reply)
@@ -64,59 +61,61 @@ func (s *testCluster) awaitQuota(full bool) {
 }
 
 func TestLimitsGroupQuotaAtAnyNode(t *testing.T) {
-	t.Parallel()
-	s := cluster(t, 5)
-	requireReplies(t, s.c[1], "OK", "QSET q GROUPMAXJOBS 5")
-	var id string
-	for i, c := range s.c {
-		id = c.Job("q", "job", "GROUP", "ann", "REPLICATE", strconv.Itoa(1+i%3), "DELAY", strconv.Itoa(i%2*3600))
-	}
-	for _, c := range s.c {
-		servertest.Replied(t, "-MAXLEN the group would exceed ...", c.Do("ADDJOB", "q", "job", "0", "GROUP", "ann"))
-		c.Job("q", "job", "GROUP", "bob")
-	}
-	requireReplies(t, s.c[s.leader()], "1", "ACKJOB "+id)
-	s.c[2].Job("q", "job", "GROUP", "ann")
+	servertest.Virtual(t, func(t *testing.T) {
+		s := cluster(t, 5)
+		s.c[1].Expect("OK", "QSET q GROUPMAXJOBS 5")
+		var id string
+		for i, c := range s.c {
+			id = c.Job("q", "job", "GROUP", "ann", "REPLICATE", strconv.Itoa(1+i%3), "DELAY", strconv.Itoa(i%2*3600))
+		}
+		for _, c := range s.c {
+			servertest.Replied(t, "-MAXLEN the group would exceed ...", c.Do("ADDJOB", "q", "job", "0", "GROUP", "ann"))
+			c.Job("q", "job", "GROUP", "bob")
+		}
+		s.c[s.leader()].Expect("1", "ACKJOB "+id)
+		s.c[2].Job("q", "job", "GROUP", "ann")
+	})
 }
 
 // A follow-up passes each quota and counts in it, unless its user cannot have work to continue.
 func TestLimitsFollowUp(t *testing.T) {
-	t.Parallel()
-	s := cluster(t, 2)
-	for node, c := range s.c {
-		requireReplies(t, c, "OK OK", "ACL SETUSER web on >pw ~q* +@produce", "ACL SETUSER worker on >pw ~q* +@produce +@consume")
-		user := s.nodes[node].Dial(t)
-		for i, quota := range []string{"MAXJOBS 1", "MAXBYTES 3", "GROUPMAXJOBS 1", "ORDERED MAXJOBS 1"} {
-			q := fmt.Sprint("q", node, ":", i)
-			requireReplies(t, c, "OK", "QSET "+q+" "+quota)
-			requireReplies(t, user, "OK", "AUTH web pw")
-			first := user.Job(q, "job", "FOLLOWUP")
-			require.Regexp(t, "^-MAXLEN .* may run GETJOB", user.Do("ADDJOB", q, "job", "0", "FOLLOWUP"))
-			requireReplies(t, user, "OK QUEUED", "MULTI", "ADDJOB "+q+" job 0 FOLLOWUP")
-			require.Contains(t, user.Do("EXEC"), "may run GETJOB")
+	servertest.Virtual(t, func(t *testing.T) {
+		s := cluster(t, 2)
+		for node, c := range s.c {
+			c.Expect("OK OK", "ACL SETUSER web on >pw ~q* +@produce", "ACL SETUSER worker on >pw ~q* +@produce +@consume")
+			user := s.nodes[node].Dial(t)
+			for i, quota := range []string{"MAXJOBS 1", "MAXBYTES 3", "GROUPMAXJOBS 1", "ORDERED MAXJOBS 1"} {
+				q := fmt.Sprint("q", node, ":", i)
+				c.Expect("OK", "QSET "+q+" "+quota)
+				user.Expect("OK", "AUTH web pw")
+				first := user.Job(q, "job", "FOLLOWUP")
+				require.Regexp(t, "^-MAXLEN .* may run GETJOB", user.Do("ADDJOB", q, "job", "0", "FOLLOWUP"))
+				user.Expect("OK QUEUED", "MULTI", "ADDJOB "+q+" job 0 FOLLOWUP")
+				require.Contains(t, user.Do("EXEC"), "may run GETJOB")
 
-			requireReplies(t, user, "OK", "AUTH worker pw")
-			user.Job(q, "job", "FOLLOWUP", "UNIQUE", "key")
-			requireReplies(t, user, "OK QUEUED QUEUED", "MULTI", "ADDJOB "+q+" job 0 FOLLOWUP", "ACKJOB "+first)
-			require.Regexp(t, `^\*2\r\n\+D-\S+\r\n:1`, user.Do("EXEC"))
-			servertest.Replied(t, "-MAXLEN ...", user.Do("ADDJOB", q, "job", "0"))
+				user.Expect("OK", "AUTH worker pw")
+				user.Job(q, "job", "FOLLOWUP", "UNIQUE", "key")
+				user.Expect("OK QUEUED QUEUED", "MULTI", "ADDJOB "+q+" job 0 FOLLOWUP", "ACKJOB "+first)
+				require.Regexp(t, `^\*2\r\n\+D-\S+\r\n:1`, user.Do("EXEC"))
+				servertest.Replied(t, "-MAXLEN ...", user.Do("ADDJOB", q, "job", "0"))
+			}
 		}
-	}
-	require.Contains(t, s.c[0].Do("SCHEDULE", "s", "@daily", "q", "job", "0", "FOLLOWUP"), "leave out FOLLOWUP")
+		require.Contains(t, s.c[0].Do("SCHEDULE", "s", "@daily", "q", "job", "0", "FOLLOWUP"), "leave out FOLLOWUP")
+	})
 }
 
 // countExpired returns the sum of the nodes' counters.
 func (s *testCluster) countExpired() (sum int) {
 	for _, c := range s.c {
-		sum += infoNumber(s.t, c, "total_jobs_expired")
+		sum += c.InfoNumber("total_jobs_expired")
 	}
 	return sum
 }
 
 // loggedExpired returns how many expired jobs of a queue the logs report.
-func loggedExpired(t *testing.T, list []*servertest.Process, queue string) (sum int) {
+func loggedExpired(t *testing.T, list []*servertest.Server, queue string) (sum int) {
 	for _, p := range list {
-		for line := range strings.Lines(p.Log()) {
+		for line := range strings.Lines(p.Log.String()) {
 			if _, count, ok := strings.Cut(line, " queue="+queue+" jobs="); ok && strings.Contains(line, "expired unfinished") {
 				n, err := strconv.Atoi(strings.TrimSpace(count))
 				require.NoError(t, err, line)
@@ -129,26 +128,76 @@ func loggedExpired(t *testing.T, list []*servertest.Process, queue string) (sum 
 
 // Queued, leased and dead jobs expire. The counters and the logs of all nodes together have each once.
 func TestLimitsExpiryCountsOnce(t *testing.T) {
-	t.Parallel()
-	list := startProcesses(t, 3)
-	s := dialAll(t, list)
-	requireReplies(t, s.c[0], "OK", "QSET limited FAIR")
-	queues := []string{"plain", "limited"}
-	for _, queue := range queues {
-		for i, c := range s.c {
-			add := func() string { return c.Job(queue, "job", "TTL", "4", "RETRY", "60", "REPLICATE", fmt.Sprint(i+1)) }
-			c.Do("BURY", add())
-			add()
-			add()
-			c.Do("GETJOB", "NOHANG", "FROM", queue)
+	servertest.Virtual(t, func(t *testing.T) {
+		s := cluster(t, 3)
+		s.c[0].Expect("OK", "QSET limited FAIR")
+		queues := []string{"plain", "limited"}
+		for _, queue := range queues {
+			for i, c := range s.c {
+				add := func() string { return c.Job(queue, "job", "TTL", "4", "RETRY", "60", "REPLICATE", fmt.Sprint(i+1)) }
+				c.Do("BURY", add())
+				add()
+				add()
+				c.Do("GETJOB", "NOHANG", "FROM", queue)
+			}
 		}
-	}
-	s.waitEmpty()
-	require.Equal(t, 18, s.countExpired())
-	for _, p := range list {
-		require.Zero(t, p.Terminate(t))
-	}
-	for _, queue := range queues {
-		require.Equal(t, 9, loggedExpired(t, list, queue), queue)
-	}
+		s.waitEmpty()
+		require.Equal(t, 18, s.countExpired())
+		for _, p := range s.nodes {
+			p.Stop(t)
+		}
+		for _, queue := range queues {
+			require.Equal(t, 9, loggedExpired(t, s.nodes, queue), queue)
+		}
+	})
+}
+
+// Expired jobs are dead at each holder, also at one that was down at the time, and after a restart of all. KICK brings each back
+// once. A job that was acknowledged while that holder was down stays finished.
+func TestLimitsKeepExpiredJobs(t *testing.T) {
+	servertest.Virtual(t, func(t *testing.T) {
+		directives := []string{"--appendonly", "yes", "--appendfsync", "always", "--aof-segment-size", "1mb"}
+		s := cluster(t, 3, directives...)
+		s.c[0].Expect("OK", "QSET q TTL 4 RETRY 60 ONEXPIRE dead")
+		var ids []string
+		for _, c := range s.c {
+			ids = append(ids, c.Job("q", "kept"))
+		}
+		done := s.c[0].Job("q", "done")
+		s.nodes[2].Kill(t)
+		s.c[0].Expect("1", "ACKJOB "+done)
+		awaitDead := func(clients []*servertest.Client) {
+			t.Helper()
+			for _, c := range clients {
+				for _, id := range ids {
+					s.eventually("the job is dead", func() bool {
+						job := c.Fields("SHOW", id, "FULL")
+						return job["state"] == "dead" && job["reason"] == "expired"
+					})
+				}
+			}
+		}
+		awaitDead(s.c[:2])
+		s.restart(2)
+		awaitDead(s.c)
+
+		for _, p := range s.nodes {
+			p.Kill(t)
+		}
+		for i := range s.nodes {
+			s.restart(i)
+		}
+		servertest.Whole(t, s.c...)
+		awaitDead(s.c)
+		s.waitGone(done)
+		require.Equal(t, int64(len(ids)), whole(t, s.c[2], "KICK", "q", "COUNT", "100", "CLUSTER"))
+		var got []string
+		for _, c := range s.c {
+			id := c.GetOne("q").ID
+			c.Expect("1", "ACKJOB "+id)
+			got = append(got, id)
+		}
+		require.ElementsMatch(t, ids, got)
+		s.waitEmpty()
+	})
 }

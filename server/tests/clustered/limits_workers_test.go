@@ -1,5 +1,3 @@
-//go:build integration
-
 package clustered
 
 import (
@@ -20,13 +18,12 @@ import (
 )
 
 // The workers note when they certainly had a job: from its arrival until they began to end it, or until its lease ended. Rates are
-// judged by the tokens, which are the broker's times. So a slow machine can hide a fault, but cannot feign one.
+// judged by the tokens, which are the broker's times.
 
 const (
 	workerCount  = 9
 	workerGroups = 4
 	workerLease  = 1000 // the RETRY of all jobs, in milliseconds
-	clockSlack   = 5    // by so many milliseconds, the clocks of two processes may differ
 )
 
 // limitedQueue is a queue of the workers, and what its settings promise. 0 means no limit.
@@ -101,11 +98,12 @@ type crew struct {
 func isConnected(_ any, err error) bool { return err == nil || respconn.IsErrorReply(err) }
 
 // work is a worker that starts again whenever it has died or lost its node.
-func (c *crew) work(ctx context.Context, addr string, held bool) {
+func (c *crew) work(ctx context.Context, t *testing.T, addr string, held bool) {
 	again := time.NewTicker(10 * time.Millisecond)
 	defer again.Stop()
 	for ; ctx.Err() == nil; <-again.C {
-		if l, err := respconn.Dial(ctx, addr, waitTimeout); err == nil {
+		if nc, err := servertest.Connect(ctx, t, addr); err == nil {
+			l := respconn.New(nc, servertest.Timeout)
 			for ctx.Err() == nil && c.workOnce(l, held) {
 			}
 			_ = l.Close()
@@ -142,7 +140,7 @@ func (c *crew) workOnce(l *respconn.Conn, held bool) (alive bool) {
 
 // begin checks the order of a delivery, and decides its fate.
 func (c *crew) begin(queue, body string, token int64, held bool) delivery {
-	d := delivery{numberedJob: numberedJob{queue: queue}, token: token, from: time.Now().UnixMilli(), until: token + workerLease - clockSlack}
+	d := delivery{numberedJob: numberedJob{queue: queue}, token: token, from: time.Now().UnixMilli(), until: token + workerLease}
 	group, n, _ := strings.Cut(body, "/")
 	d.group, _ = strconv.Atoi(group) // the test has written both
 	d.n, _ = strconv.Atoi(n)
@@ -213,7 +211,7 @@ func (c *crew) check(t *testing.T) {
 			requireAtMost(t, q.groupRate, own, window, "GROUPRATE")
 			if q.ordered {
 				for _, d := range own {
-					overtook := slices.ContainsFunc(own, func(o delivery) bool { return o.n > d.n && o.token < d.token-clockSlack })
+					overtook := slices.ContainsFunc(own, func(o delivery) bool { return o.n > d.n && o.token < d.token })
 					require.False(t, overtook, "%+v came after a later job: %+v", d, own)
 				}
 			}
@@ -233,47 +231,4 @@ func addRound(s *testCluster, round int) (added int) {
 		}
 	}
 	return added
-}
-
-// Workers at all nodes fail in every way, while each node is restarted. They never exceed a limit, and finish each job.
-func TestLimitsHoldForWorkersAtAllNodes(t *testing.T) {
-	t.Parallel()
-	for _, setup := range []struct {
-		name       string
-		size       int
-		appendOnly string
-	}{{"three nodes", 3, "no"}, {"three nodes with logs", 3, "yes"}, {"five nodes", 5, "no"}} {
-		t.Run(setup.name, func(t *testing.T) {
-			t.Parallel()
-			directives := []string{"--appendonly", setup.appendOnly, "--aof-segment-size", "1mb"}
-			list := startProcesses(t, setup.size, directives...)
-			s := dialAll(t, list)
-			for _, q := range limitedQueues {
-				requireReplies(t, s.c[1], "OK", "QSET "+q.name+" RETRY 1 BACKOFF 1 1 "+q.settings)
-			}
-			c := &crew{tried: map[numberedJob]bool{}, done: map[numberedJob]bool{}}
-			ctx, cancel := context.WithCancel(t.Context())
-			var workers sync.WaitGroup
-			stop := func() { cancel(); workers.Wait() }
-			defer stop()
-			for i := range workerCount {
-				addr := list[i%len(list)].Addr
-				workers.Go(func() { c.work(ctx, addr, i%2 == 0) })
-			}
-			added := addRound(s, 0)
-			for i, p := range list {
-				before := added
-				added += addRound(s, i+1)
-				s.eventually("the workers go on", func() bool { return c.countDone() > before*3/4 })
-				require.Zero(t, p.Terminate(t))
-				list[i] = restartProcess(t, p, directives...)
-				s = dialAll(t, list)
-				servertest.Whole(t, s.c...)
-			}
-			servertest.Until(t, "all jobs are done", emptyTimeout, func() bool { return c.countDone() == added })
-			s.waitEmpty()
-			stop()
-			c.check(t)
-		})
-	}
 }

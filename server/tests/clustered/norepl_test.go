@@ -1,5 +1,3 @@
-//go:build integration
-
 package clustered
 
 import (
@@ -40,17 +38,13 @@ func TestAddsThatEndEarly(t *testing.T) {
 		"ACKJOB":   {[]string{"ACKJOB", "ID"}, `+ID` + "\r\n", nil},
 		"FASTACK":  {[]string{"FASTACK", "ID"}, `+ID` + "\r\n", nil},
 	} {
-		t.Run(name, func(t *testing.T) {
-			t.Parallel()
-			s, proxies := proxiedCluster(t, 3)
-			isolate(proxies, 2, true)
+		servertest.RunVirtual(t, name, func(t *testing.T) {
+			s := cluster(t, 3)
+			s.isolate(2)
 			c := s.nodes[0].Dial(t)
 			c.Send(string(servertest.Command(append([]string{"ADDJOB", "q", "b", "0", "REPLICATE", "3"}, test.options...)...)))
-			var id string
-			if name != "expired" { // that job may be gone before the test sees it
-				id = s.waitingJob(0)
-				s.eventually("a copy", func() bool { return s.state(1, id) == "active" })
-			}
+			id := s.waitingJob(0)
+			s.eventually("a copy", func() bool { return s.state(1, id) == "active" })
 			command := make([]string, len(test.end))
 			for i, word := range test.end {
 				command[i] = word
@@ -64,11 +58,11 @@ func TestAddsThatEndEarly(t *testing.T) {
 				want = "+" + id + "\r\n"
 			}
 			require.Equal(t, want, c.Raw())
-			isolate(proxies, 2, false)
+			s.reconnect(2)
 			servertest.Whole(t, s.c...)
 			s.waitEmpty()
 			for i := range s.c {
-				getNone(t, s.c[i], "q")
+				s.c[i].GetNone("q")
 			}
 		})
 	}
@@ -77,18 +71,19 @@ func TestAddsThatEndEarly(t *testing.T) {
 // If a node is known to be dead or leaving, an ADDJOB that needs it returns an error at once. An ADDJOB with default
 // options succeeds.
 func TestDeadNodeIsKnown(t *testing.T) {
-	t.Parallel()
-	s := cluster(t, 3, "--cluster-node-timeout", "1000")
-	s.nodes[2].Stop(t)
-	s.c, s.ids = s.c[:2], s.ids[:2]
-	s.eventually("the node is dead", func() bool { return s.c[0].ClusterInfo("cluster_reachable_nodes") == "1" })
-	require.Equal(t, "3", s.c[0].ClusterInfo("cluster_size"))
-	require.Equal(t, "-NOREPL Not enough reachable nodes for the requested replication level (copies wanted 3, possible 2)\r\n", s.c[0].Do("ADDJOB", "q", "b", "0", "REPLICATE", "3"))
-	id := s.c[0].Job("q", "b")
-	require.Equal(t, 2, s.copies(id))
-	require.EqualValues(t, 3, showJob(t, s.c[0], id)["repl"])
-	require.Equal(t, "+OK\r\n", s.c[1].Do("CLUSTER", "LEAVING", "yes"))
-	s.eventually("the node is leaving", func() bool { return s.c[0].ClusterInfo("cluster_reachable_nodes") == "0" })
-	require.Equal(t, "-NOREPL Not enough reachable nodes for the requested replication level (copies wanted 2, possible 1)\r\n", s.c[0].Do("ADDJOB", "q", "b", "0", "REPLICATE", "2"))
-	s.c[0].Job("q", "b")
+	servertest.Virtual(t, func(t *testing.T) {
+		s := cluster(t, 3, "--cluster-node-timeout", "1000")
+		s.nodes[2].Stop(t)
+		s.c, s.ids = s.c[:2], s.ids[:2]
+		s.eventually("the node is dead", func() bool { return s.c[0].ClusterInfo("cluster_reachable_nodes") == "1" })
+		require.Equal(t, "3", s.c[0].ClusterInfo("cluster_size"))
+		require.Equal(t, "-NOREPL Not enough reachable nodes for the requested replication level (copies wanted 3, possible 2)\r\n", s.c[0].Do("ADDJOB", "q", "b", "0", "REPLICATE", "3"))
+		id := s.c[0].Job("q", "b")
+		require.Equal(t, 2, s.copies(id))
+		require.EqualValues(t, 3, s.c[0].Fields("SHOW", id)["repl"])
+		require.Equal(t, "+OK\r\n", s.c[1].Do("CLUSTER", "LEAVING", "yes"))
+		s.eventually("the node is leaving", func() bool { return s.c[0].ClusterInfo("cluster_reachable_nodes") == "0" })
+		require.Equal(t, "-NOREPL Not enough reachable nodes for the requested replication level (copies wanted 2, possible 1)\r\n", s.c[0].Do("ADDJOB", "q", "b", "0", "REPLICATE", "2"))
+		s.c[0].Job("q", "b")
+	})
 }

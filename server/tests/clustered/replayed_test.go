@@ -1,5 +1,3 @@
-//go:build integration
-
 package clustered
 
 import (
@@ -55,13 +53,12 @@ const (
 
 // replayTo connects to the bus of a node as another node, whose hello was recorded. It sends the frames, and waits
 // until the node has handled them.
-func replayTo(t *testing.T, p *proxy, hello []byte, frames [][]byte) {
+func (s *testCluster) replayTo(node int, hello []byte, frames [][]byte) {
+	t := s.t
 	t.Helper()
-	nc, err := net.Dial("tcp", p.target.String())
-	require.NoError(t, err)
+	nc := s.dialBus(node)
 	defer func() { _ = nc.Close() }()
-	require.NoError(t, nc.SetDeadline(time.Now().Add(waitTimeout)))
-	_, err = nc.Write(append([]byte{'D'}, hello...))
+	_, err := nc.Write(append([]byte{'D'}, hello...))
 	require.NoError(t, err)
 	require.EqualValues(t, helloFrame, typeOf(nextFrame(t, nc)))
 	_, err = nc.Write(append(slices.Concat(frames...), frame(pingFrame, []byte("all?"))...))
@@ -72,7 +69,6 @@ func replayTo(t *testing.T, p *proxy, hello []byte, frames [][]byte) {
 // traffic has the messages and the jobs of a cluster of three nodes, whose node 1 has stopped.
 type traffic struct {
 	*testCluster
-	proxies           []*proxy
 	forgotten         map[string]bool // acknowledged, and no node knows them any more
 	ackedWithoutNode1 map[string]bool // acknowledged, but node 1 does not know that
 	undelivered       map[string]bool // never delivered
@@ -83,8 +79,9 @@ type traffic struct {
 
 func recordTraffic(t *testing.T) *traffic {
 	t.Helper()
-	s, proxies := proxiedCluster(t, 3, "--shutdown-timeout", "0") // a node that stops must not hand over its jobs
-	tr := &traffic{testCluster: s, proxies: proxies, forgotten: map[string]bool{}, ackedWithoutNode1: map[string]bool{}, undelivered: map[string]bool{}, atMostOnce: map[string]bool{}, hellos: map[int][]byte{}}
+	recorded := record(t)
+	s := cluster(t, 3, "--shutdown-timeout", "0") // a node that stops must not hand over its jobs
+	tr := &traffic{testCluster: s, forgotten: map[string]bool{}, ackedWithoutNode1: map[string]bool{}, undelivered: map[string]bool{}, atMostOnce: map[string]bool{}, hellos: map[int][]byte{}}
 	for i := range 20 {
 		for at, queue := range []string{"a", "b", "c"} {
 			s.c[at].Job(queue, fmt.Sprint(i), "REPLICATE", "3", "RETRY", "1")
@@ -95,10 +92,10 @@ func recordTraffic(t *testing.T) *traffic {
 	}
 	consume := func(at int, queue string) {
 		for range 20 {
-			j := getOne(t, s.c[at], queue)
-			s.c[at].Do("ACKJOB", j.id)
-			if !tr.atMostOnce[j.id] {
-				tr.forgotten[j.id] = true
+			j := s.c[at].GetOne(queue)
+			s.c[at].Do("ACKJOB", j.ID)
+			if !tr.atMostOnce[j.ID] {
+				tr.forgotten[j.ID] = true
 			}
 		}
 	}
@@ -111,7 +108,7 @@ func recordTraffic(t *testing.T) *traffic {
 		s.waitGone(id)
 	}
 	for _, at := range []int{0, 2} {
-		for _, b := range proxies[at].plainLinks(proxies[1].nodeAddr()) {
+		for _, b := range recorded.links(s.nodes[1].IP(), s.bus(at), plainLink) {
 			for _, f := range framesOf(t, b) {
 				switch typ := typeOf(f); {
 				case typ == helloFrame:
@@ -136,88 +133,101 @@ func recordTraffic(t *testing.T) *traffic {
 // given away a second time is created again too. In practice TCP and the session number prevent such repetitions, and
 // cluster-secret prevents attacks.
 func TestReplayedFrames(t *testing.T) {
-	t.Parallel()
-	tr := recordTraffic(t)
-	kinds := map[wire.Kind]int{}
-	for _, f := range tr.sent {
-		kinds[wire.Kind(typeOf(f))]++
-	}
-	t.Logf("%d frames: %v", len(tr.sent), kinds)
-	for _, k := range []wire.Kind{wire.KindReplJob, wire.KindGotJob, wire.KindSetAck, wire.KindYourJob, wire.KindNeedJobs} {
-		require.NotZero(t, kinds[k], k)
-	}
-	seed := rand.Uint64()
-	t.Logf("seed %d", seed)
-	rng := rand.New(rand.NewPCG(seed, 0))
-	reverse, shuffled := slices.Clone(tr.sent), slices.Clone(tr.sent)
-	slices.Reverse(reverse)
-	rng.Shuffle(len(shuffled), func(i, j int) { shuffled[i], shuffled[j] = shuffled[j], shuffled[i] })
-	for _, order := range [][][]byte{tr.sent, tr.sent, reverse, shuffled} {
-		for _, at := range []int{0, 2} {
-			replayTo(t, tr.proxies[at], tr.hellos[at], order)
+	servertest.Virtual(t, func(t *testing.T) {
+		tr := recordTraffic(t)
+		kinds := map[wire.Kind]int{}
+		for _, f := range tr.sent {
+			kinds[wire.Kind(typeOf(f))]++
 		}
-	}
-	got := map[string]int{} // how often each job was delivered
-	missing := len(tr.undelivered)
-	quiet := time.Now().Add(3 * time.Second) // RETRY is one second
-	for end := time.Now().Add(waitTimeout); missing > 0 || time.Now().Before(quiet); {
-		require.True(t, time.Now().Before(end), "%d jobs are missing", missing)
-		for _, at := range []int{0, 2} {
-			for _, j := range decodeJobs(t, tr.c[at].Do("GETJOB", "TIMEOUT", "10", "COUNT", "100", "FROM", "a", "b", "c", "spent", "left", "once")) {
-				tr.c[at].Do("ACKJOB", j.id) // returns 0 if the other node has delivered it too
-				if tr.undelivered[j.id] && got[j.id] == 0 {
-					missing--
-				}
-				got[j.id]++
-				require.True(t, tr.forgotten[j.id] || tr.ackedWithoutNode1[j.id] || tr.undelivered[j.id] || tr.atMostOnce[j.id], "%s was never added", j.id)
-				require.False(t, tr.ackedWithoutNode1[j.id], "%s was acknowledged", j.id)
+		t.Logf("%d frames: %v", len(tr.sent), kinds)
+		for _, k := range []wire.Kind{wire.KindReplJob, wire.KindGotJob, wire.KindSetAck, wire.KindYourJob, wire.KindNeedJobs} {
+			require.NotZero(t, kinds[k], k)
+		}
+		seed := rand.Uint64()
+		t.Logf("seed %d", seed)
+		rng := rand.New(rand.NewPCG(seed, 0))
+		reverse, shuffled := slices.Clone(tr.sent), slices.Clone(tr.sent)
+		slices.Reverse(reverse)
+		rng.Shuffle(len(shuffled), func(i, j int) { shuffled[i], shuffled[j] = shuffled[j], shuffled[i] })
+		for _, order := range [][][]byte{tr.sent, tr.sent, reverse, shuffled} {
+			for _, at := range []int{0, 2} {
+				tr.replayTo(at, tr.hellos[at], order)
 			}
 		}
-	}
-	again, twice := 0, 0
-	for id, n := range got {
-		if tr.forgotten[id] {
-			again += n
+		got := map[string]int{} // how often each job was delivered
+		missing := len(tr.undelivered)
+		quiet := time.Now().Add(3 * time.Second) // RETRY is one second
+		for end := time.Now().Add(servertest.Timeout); missing > 0 || time.Now().Before(quiet); {
+			require.True(t, time.Now().Before(end), "%d jobs are missing", missing)
+			for _, at := range []int{0, 2} {
+				for _, j := range servertest.DecodeJobs(t, tr.c[at].Do("GETJOB", "TIMEOUT", "10", "COUNT", "100", "FROM", "a", "b", "c", "spent", "left", "once")) {
+					tr.c[at].Do("ACKJOB", j.ID) // returns 0 if the other node has delivered it too
+					if tr.undelivered[j.ID] && got[j.ID] == 0 {
+						missing--
+					}
+					got[j.ID]++
+					require.True(t, tr.forgotten[j.ID] || tr.ackedWithoutNode1[j.ID] || tr.undelivered[j.ID] || tr.atMostOnce[j.ID], "%s was never added", j.ID)
+					require.False(t, tr.ackedWithoutNode1[j.ID], "%s was acknowledged", j.ID)
+				}
+			}
 		}
-		if tr.atMostOnce[id] {
-			twice += n
+		again, twice := 0, 0
+		for id, n := range got {
+			if tr.forgotten[id] {
+				again += n
+			}
+			if tr.atMostOnce[id] {
+				twice += n
+			}
 		}
-	}
-	t.Logf("repeated copies: %d deliveries; at-most-once jobs that came again: %d", again, twice)
+		t.Logf("repeated copies: %d deliveries; at-most-once jobs that came again: %d", again, twice)
+	})
 }
 
 // An attacker who recorded the handshake and the messages of a node cannot use them to join the cluster.
 func TestReplayedHandshake(t *testing.T) {
-	t.Parallel()
-	s, proxies := proxiedCluster(t, 3, "--cluster-secret", "secret")
-	for _, c := range s.c {
-		id := c.Job("q", "b", "REPLICATE", "3")
-		c.Do("ACKJOB", id)
-		s.waitGone(id)
-	}
-	heard := proxies[0].recordedLinks(proxies[1].nodeAddr(), tlsByte)
-	require.NotEmpty(t, heard)
-	job := s.c[0].Job("kept", "b", "REPLICATE", "3", "RETRY", "60")
-	for _, b := range heard {
-		for at, p := range proxies {
-			if at == 1 {
-				continue // the node that sent it
+	servertest.Virtual(t, func(t *testing.T) {
+		recorded := record(t)
+		s := cluster(t, 3, "--cluster-secret", "secret")
+		for _, c := range s.c {
+			id := c.Job("q", "b", "REPLICATE", "3")
+			c.Do("ACKJOB", id)
+			s.waitGone(id)
+		}
+		heard := recorded.links(s.nodes[1].IP(), s.bus(0), tlsLink)
+		require.NotEmpty(t, heard)
+		job := s.c[0].Job("kept", "b", "REPLICATE", "3", "RETRY", "60")
+		for _, b := range heard {
+			for at := range s.nodes {
+				if at == 1 {
+					continue // the node that sent it
+				}
+				nc := s.dialBus(at)
+				_, _ = nc.Write(b)             // the connection may be closed already
+				_, _ = io.Copy(io.Discard, nc) // until the node closes the connection
+				_ = nc.Close()
 			}
-			nc, err := net.Dial("tcp", p.target.String())
+		}
+		require.Equal(t, 3, s.copies(job))
+		refused := 0
+		for _, c := range s.c {
+			n, err := strconv.Atoi(c.Info("cluster", "strangers_refused"))
 			require.NoError(t, err)
-			require.NoError(t, nc.SetDeadline(time.Now().Add(waitTimeout)))
-			_, _ = nc.Write(b)             // the connection may be closed already
-			_, _ = io.Copy(io.Discard, nc) // until the node closes the connection
-			_ = nc.Close()
+			refused += n
+		}
+		require.Positive(t, refused, "the connections are refused")
+		servertest.Whole(t, s.c...)
+	})
+}
+
+// leavingSeen reports whether any other node shows this node as leaving.
+func leavingSeen(s *testCluster, node int) bool {
+	for i, c := range s.c {
+		for _, r := range c.Rows() {
+			if i != node && r.ID == s.ids[node] && r.Is("leaving") {
+				return true
+			}
 		}
 	}
-	require.Equal(t, 3, s.copies(job))
-	refused := 0
-	for _, c := range s.c {
-		n, err := strconv.Atoi(c.Info("cluster", "strangers_refused"))
-		require.NoError(t, err)
-		refused += n
-	}
-	require.Positive(t, refused, "the connections are refused")
-	servertest.Whole(t, s.c...)
+	return false
 }

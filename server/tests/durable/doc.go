@@ -1,5 +1,5 @@
 // Package durable tests what a broker keeps on disk: after restarts and kills, on full and failing disks, and in
 // backups. To run one test:
 //
-//	go test ./server/tests/durable -run TestRestartKeepsJobs -v
+//	go test -tags integration ./server/tests/durable -run TestRestartKeepsJobs -v
 package durable

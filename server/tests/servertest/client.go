@@ -7,7 +7,6 @@ import (
 	"errors"
 	"io"
 	"net"
-	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -33,9 +32,9 @@ type Client struct {
 // Dial connects to a TCP address or to the path of a unix socket. The connection is closed when the test ends.
 func Dial(t testing.TB, addr string) *Client {
 	t.Helper()
-	c, err := respconn.Dial(context.Background(), addr, Timeout) // the test's context has ended during its clean-up
+	nc, err := Connect(context.Background(), t, addr) // the test's context has ended during its clean-up
 	require.NoError(t, err)
-	return newClient(t, c)
+	return newClient(t, respconn.New(nc, Timeout))
 }
 
 func newClient(t testing.TB, c *respconn.Conn) *Client {
@@ -124,19 +123,6 @@ func Replied(t testing.TB, want, got string, about ...any) {
 	require.Equal(t, want, got, about...)
 }
 
-// Info returns a field of INFO. It fails the test if the field is missing.
-func (c *Client) Info(section, key string) string {
-	c.t.Helper()
-	text := c.Do("INFO", section)
-	for line := range strings.SplitSeq(text, "\r\n") {
-		if value, ok := strings.CutPrefix(line, key+":"); ok {
-			return value
-		}
-	}
-	require.Fail(c.t, "INFO "+section+" has no "+key, text)
-	return ""
-}
-
 // The time between two checks of Until grows from pollEvery to pollSlowest.
 const (
 	pollEvery   = 3 * time.Millisecond
@@ -162,17 +148,6 @@ func Within(limit time.Duration, holds func() bool) bool {
 		tick.Reset(min(pollEvery+waited/16, pollSlowest))
 	}
 	return true
-}
-
-// IDReply matches the reply to ADDJOB.
-var IDReply = regexp.MustCompile(`^\+D-[0-9a-f]{8}-[A-Za-z0-9+/]{24}-[0-9a-f]{4}\r\n$`)
-
-// Job adds a job and returns its id.
-func (c *Client) Job(queue, body string, options ...string) string {
-	c.t.Helper()
-	r := c.Do(append([]string{"ADDJOB", queue, body, "0"}, options...)...)
-	require.Regexp(c.t, IDReply, r)
-	return r[1 : len(r)-2]
 }
 
 var errTimeout = errors.New("no reply in time")

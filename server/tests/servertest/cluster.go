@@ -1,6 +1,7 @@
 package servertest
 
 import (
+	"fmt"
 	"net"
 	"regexp"
 	"slices"
@@ -10,6 +11,8 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/disqo/disqo/server/tests/process"
 )
 
 // Row is a line of CLUSTER NODES.
@@ -76,9 +79,8 @@ func (c *Client) ClusterInfo(key string) string {
 // Linked reports whether the node knows exactly this number of other nodes and has a connection to each.
 func (c *Client) Linked(others int) bool {
 	c.t.Helper()
-	rows := c.Rows()
-	return c.ClusterInfo("cluster_reachable_nodes") == strconv.Itoa(others) && len(rows) == others+1 &&
-		!slices.ContainsFunc(rows, func(r Row) bool { return !r.Connected || r.Is("handshake") })
+	ask := func(command ...string) (string, error) { return fmt.Sprint(Decode(c.t, c.Do(command...))), nil }
+	return process.CheckReady(ask, others+1) == nil
 }
 
 // linkTimeout is the most time until nodes are connected to each other.

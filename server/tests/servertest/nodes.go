@@ -2,7 +2,6 @@ package servertest
 
 import (
 	"math/rand/v2"
-	"slices"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -12,7 +11,6 @@ import (
 // Nodes are servers that must behave like a single one, whichever of them a client uses.
 type Nodes struct {
 	all        []*node
-	directives []string
 	restarting bool // Repeat restarts the leader
 }
 
@@ -27,7 +25,7 @@ func NodesAt(addr string) *Nodes { return &Nodes{all: []*node{{server: &Server{A
 // StartNodes starts n brokers in this process, and waits until they agree on a leader.
 func StartNodes(t *testing.T, n int, directives ...string) *Nodes {
 	t.Helper()
-	nodes := &Nodes{directives: directives}
+	nodes := &Nodes{}
 	for _, s := range Cluster(t, n, directives...) {
 		nodes.all = append(nodes.all, &node{server: s})
 	}
@@ -115,7 +113,7 @@ func (n *Nodes) RestartLeader(t *testing.T) {
 	leader.up.Lock()
 	defer leader.up.Unlock()
 	leader.server.Stop(t)
-	leader.server = Start(t, append(slices.Clone(n.directives), "--dir", leader.server.Config.Get().Dir)...)
+	leader.server = leader.server.Restart(t)
 }
 
 // Followers returns the nodes that do not lead.

@@ -132,12 +132,15 @@ func ExecFile(t testing.TB, file, dir string) *Process {
 	return p
 }
 
-// base returns the first arguments of every broker. If the environment variable DISQO_TEST_POLICY is always, everysec
-// or no, the brokers keep a log with this policy. The arguments of a test can override this.
-func base(dir string) []string {
-	args := process.Flags("127.0.0.1", 0, dir)
-	if policy := os.Getenv("DISQO_TEST_POLICY"); policy != "" {
-		args = append(args, "--appendonly", "yes", "--appendfsync", policy, "--aof-segment-size", "1mb")
+// base returns the first arguments of every broker in real time.
+func base(dir string) []string { return append(process.Flags("127.0.0.1", 0, dir), policy()...) }
+
+// policy returns the directives for a log, if the environment variable DISQO_TEST_POLICY is always, everysec or no. The arguments of a
+// test can override them.
+func policy() []string {
+	fsync := os.Getenv("DISQO_TEST_POLICY")
+	if fsync == "" {
+		return nil
 	}
-	return args
+	return []string{"--appendonly", "yes", "--appendfsync", fsync, "--aof-segment-size", "1mb"}
 }

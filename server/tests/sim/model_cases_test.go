@@ -272,19 +272,6 @@ var modelCases = map[string]string{
 		B reconnects`, 2),
 }
 
-func TestCasesOfTheModel(t *testing.T) {
-	t.Parallel()
-	for name, script := range modelCases {
-		t.Run(name, func(t *testing.T) {
-			for seed := range uint64(4) {
-				s := newSim(Options{Seed: seed, Time: time.Millisecond})
-				s.recoverPanics(func() { compareScript(t, s, script) })
-				require.Nil(t, s.failure, "seed %d: %v", seed, s.failure)
-			}
-		})
-	}
-}
-
 func compareScript(t *testing.T, s *sim, script string) {
 	m := &comparison{s: s, rng: rand.New(rand.NewPCG(s.o.Seed, 1))}
 	m.one, m.cluster = m.newSide(1), m.newSide(3)

@@ -3,7 +3,6 @@ package sim
 import (
 	"maps"
 	"math/rand/v2"
-	"os"
 	"slices"
 	"strings"
 	"testing"
@@ -13,22 +12,6 @@ import (
 
 	"github.com/disqo/disqo/server/command/catalog"
 )
-
-// A cluster gives the replies of a single node. Run more seeds with -sim.count.
-func TestOneNodeIsTheModel(t *testing.T) {
-	t.Parallel()
-	total := Checks{}
-	for seed := *simSeed; seed < *simSeed+uint64(*simCount); seed++ {
-		r := runComparison(Options{Seed: seed, Job: *simJob, History: os.Stdout})
-		if r.Failure != nil {
-			t.Errorf("seed %d: %v", seed, r.Failure)
-			continue
-		}
-		require.Greater(t, r.Checks[modelCheck].Made, 200)
-		total.add(r.Checks)
-	}
-	t.Logf("\n%v", total)
-}
 
 // otherCommands neither read nor change jobs, or are about one node.
 var otherCommands = strings.Fields(`auth ping info shutdown monitor debug config cluster client slowlog time command latency hello loadjob

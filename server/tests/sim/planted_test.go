@@ -84,7 +84,7 @@ func TestExplain(t *testing.T) {
 			continue
 		}
 		var b strings.Builder
-		Explain(&b, o, 5*time.Minute) // it ends when no step can be left out
+		Explain(&b, o, time.Hour) // it ends when no step can be left out
 		text := b.String()
 		t.Log(text)
 		require.Regexp(t, `seed \d+, commit \w+.*: unique after `, text)

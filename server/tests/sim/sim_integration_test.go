@@ -6,6 +6,9 @@ import (
 	"testing"
 	"time"
 
+	"strconv"
+	"strings"
+
 	"github.com/stretchr/testify/require"
 )
 
@@ -38,5 +41,18 @@ func TestSizes(t *testing.T) {
 		r := Run(Options{Seed: uint64(nodes), Nodes: nodes, Time: 3 * time.Minute})
 		require.Nil(t, r.Failure, "%d nodes", nodes)
 		require.NotZero(t, r.Delivered)
+	}
+}
+
+// This test shows what jobs cost in clusters of different sizes. The cost of a job must not depend on the size.
+func TestScale(t *testing.T) {
+	t.Parallel()
+	for text := range strings.SplitSeq(*scaleNodes, ",") {
+		nodes, err := strconv.Atoi(text)
+		require.NoError(t, err)
+		began := time.Now()
+		r, failure := Scale(nodes)
+		t.Logf("%v(%v)", r, time.Since(began).Round(time.Millisecond))
+		require.Nil(t, failure)
 	}
 }

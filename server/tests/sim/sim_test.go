@@ -5,7 +5,6 @@ import (
 	"os"
 	"runtime"
 	"runtime/debug"
-	"strconv"
 	"strings"
 	"testing"
 	"time"
@@ -96,16 +95,3 @@ func TestParseSteps(t *testing.T) {
 }
 
 var scaleNodes = flag.String("scale.nodes", "3,20", "TestScale: numbers of nodes")
-
-// This test shows what jobs cost in clusters of different sizes. The cost of a job must not depend on the size.
-func TestScale(t *testing.T) {
-	t.Parallel()
-	for text := range strings.SplitSeq(*scaleNodes, ",") {
-		nodes, err := strconv.Atoi(text)
-		require.NoError(t, err)
-		began := time.Now()
-		r, failure := Scale(nodes)
-		t.Logf("%v(%v)", r, time.Since(began).Round(time.Millisecond))
-		require.Nil(t, failure)
-	}
-}

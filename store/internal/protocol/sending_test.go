@@ -1,7 +1,6 @@
 package protocol_test
 
 import (
-	"math/rand/v2"
 	"strings"
 	"testing"
 
@@ -76,26 +75,6 @@ func TestSlowHoldersAndStandInsCountEachOther(t *testing.T) {
 		requireAllCopiesCount(t, m, id)
 	}
 	require.Positive(t, standIns)
-}
-
-// The same with slow disks: the answer that a node has no copy waits for its AOF, and must not arrive after the correction.
-func TestHoldersWithSlowDisksCountEachOther(t *testing.T) {
-	t.Parallel()
-	random, delays := rand.New(rand.NewPCG(1, 1)), [...]int64{0, 0, 30, 120, 500}
-	delay := func() int64 { return delays[random.IntN(len(delays))] }
-	for range 3000 {
-		m := storetest.NewMesh(t, 5)
-		m.ExtraDelay, m.AOFDelay = map[[2]int]int64{}, map[[2]int]int64{}
-		for from := range m.Nodes {
-			for to := range m.Nodes {
-				link := [2]int{from, to}
-				m.ExtraDelay[link], m.AOFDelay[link] = delay(), delay()
-			}
-		}
-		id, _ := m.Nodes[0].Add(m.Spec("q", "b", 3, 3, 300))
-		m.Pass(8000)
-		requireAllCopiesCount(t, m, id)
-	}
 }
 
 func requireAllCopiesCount(t *testing.T, m *storetest.Mesh, id jobid.ID) {

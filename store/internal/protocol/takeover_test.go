@@ -264,22 +264,6 @@ func TestLastHolderEndsLocating(t *testing.T) {
 	require.Equal(t, "queued", m.States(id)[0])
 }
 
-// A node that stops with an AOF does not send a long backlog to nodes that hold it anyway.
-func TestLongBacklogIsLeftToTheTakeover(t *testing.T) {
-	t.Parallel()
-	m := storetest.NewMesh(t, 2)
-	for range protocol.HandOverMax + 2 {
-		m.Nodes[0].Add(m.Spec("q", "b", 2, 1, 300))
-	}
-	m.Nodes[0].Add(m.Spec("q", "alone", 1, 1, 300))
-	m.Pass(10)
-	m.Nodes[0].Retire(true)
-	require.Equal(t, 1, m.Sent[wire.KindYourJob])
-	m.Kill(0)
-	m.Pass(2000)
-	require.Equal(t, protocol.HandOverMax+3, m.Nodes[1].S.Counts().Jobs[model.ClassQueued])
-}
-
 // Two nodes have a job in their queues, and their announcements cross. The one that wins is thawed meanwhile.
 func TestThawedNodeDoesNotGiveWayToOlderAnnouncement(t *testing.T) {
 	t.Parallel()

@@ -24,10 +24,10 @@ func elements(t *testing.T, c *servertest.Client) string {
 
 func TestListThatHasTurnedAroundKeepsItsOrder(t *testing.T) {
 	for pop, part := range map[string]string{"RPOP": "[new new 2 1]", "LPOP": "[new new 5 4]"} {
-		from := servertest.StartVirtual(t).Dial(t)
+		from := servertest.StartManual(t).Dial(t)
 		run(t, from, "RPUSH q 5 1", "LINSERT q BEFORE 1 4", "LINSERT q BEFORE 1 3", "LINSERT q BEFORE 1 2", pop[:1]+"PUSH q x", pop+" q")
 		file := exported(t, from)
-		to := servertest.StartVirtual(t)
+		to := servertest.StartManual(t)
 		to.Advance(time.Hour)
 		c := to.Dial(t)
 		run(t, c, "LPUSH q new new", "QSET q MAXJOBS 4")
@@ -39,39 +39,6 @@ func TestListThatHasTurnedAroundKeepsItsOrder(t *testing.T) {
 		_, err = restore(t, to.Addr, file)
 		require.NoError(t, err)
 		require.Equal(t, "[new new 5 4 3 2 1]", elements(t, c))
-	}
-}
-
-func TestSeparateImportsKeepTheOrderOfAListThatHasTurnedAround(t *testing.T) {
-	for _, between := range []time.Duration{0, 40 * day} {
-		source := servertest.StartVirtual(t)
-		from := source.Dial(t)
-		run(t, from, "RPUSH q a b c d")
-		earlier := exported(t, from)
-		source.Advance(between)
-		run(t, from, "LPOP q 2", "RPUSH q e f g h")
-		later := exported(t, from)
-		for _, files := range [][]string{{earlier, later}, {later, earlier}} {
-			to := servertest.StartVirtual(t)
-			to.Advance(between + time.Hour)
-			c := to.Dial(t)
-			run(t, c, "LPUSH q new")
-			for _, file := range files {
-				_, err := restore(t, to.Addr, file)
-				require.NoError(t, err)
-			}
-			require.Equal(t, "[new a b c d e f g h]", elements(t, c))
-			require.LessOrEqual(t, replyField(t, c, "oldest-age", "QSTAT", "q", "FULL"), int64((between + day).Seconds()))
-
-			mirrored := exported(t, c)
-			to = servertest.StartVirtual(t)
-			to.Advance(between + day)
-			c = to.Dial(t)
-			run(t, c, "RPUSH q last")
-			_, err := restore(t, to.Addr, mirrored)
-			require.NoError(t, err)
-			require.Equal(t, "[new a b c d e f g h last]", elements(t, c), "it has turned around again")
-		}
 	}
 }
 

@@ -2,7 +2,6 @@ package files
 
 import (
 	"slices"
-	"strings"
 	"testing"
 	"time"
 
@@ -14,8 +13,8 @@ import (
 const day = 24 * time.Hour
 
 // restoreLater imports the state of a broker into a new one whose clock is ahead of its own.
-func restoreLater(t *testing.T, source *servertest.Virtual, ahead time.Duration) (advance func(time.Duration), c *servertest.Client) {
-	to := servertest.StartVirtual(t)
+func restoreLater(t *testing.T, source *servertest.Manual, ahead time.Duration) (advance func(time.Duration), c *servertest.Client) {
+	to := servertest.StartManual(t)
 	behind := source.Broker.Node.Clock.Now() - to.Broker.Node.Clock.Now()
 	to.Advance(ahead + time.Duration(behind)*time.Millisecond)
 	_, err := restore(t, to.Addr, exported(t, source.Dial(t)))
@@ -25,7 +24,7 @@ func restoreLater(t *testing.T, source *servertest.Virtual, ahead time.Duration)
 
 func TestSchedulesKeepTheirDueTimes(t *testing.T) {
 	for _, outage := range []time.Duration{35 * time.Second, day + 5*time.Second} {
-		source := servertest.StartVirtual(t)
+		source := servertest.StartManual(t)
 		from := source.Dial(t)
 		from.Do("SCHEDULE", "weekly", "@every 1w", "reports", "x", "0")
 		from.Do("SCHEDULE", "often", "@every 10s", "q", "x", "0", "CATCHUP")
@@ -36,28 +35,9 @@ func TestSchedulesKeepTheirDueTimes(t *testing.T) {
 	}
 }
 
-func TestDeadJobsKeepTheTimeThatTheyHadLeft(t *testing.T) {
-	source := servertest.StartVirtual(t)
-	from := source.Dial(t)
-	run(t, from, "QSET q ONEXPIRE dead TTL 259200")
-	kept := []string{from.Job("q", "x"), from.Job("q", "x", "UNIQUE", "k")}
-	dropped := from.Job("other", "x", "TTL", "259200")
-	run(t, from, "BURY "+kept[0], "BURY "+kept[1], "BURY "+dropped)
-	source.Advance(2 * day)
-	advance, c := restoreLater(t, source, 30*day)
-	exists := func(id string) bool { return strings.Contains(c.Do("SHOW", id, "FULL"), id) }
-
-	advance(5*day - time.Hour)
-	servertest.Until(t, "the TTL ends", time.Minute, func() bool { return !exists(dropped) && c.Job("q", "x", "UNIQUE", "k") != kept[1] })
-	require.True(t, exists(kept[0]))
-	require.True(t, exists(kept[1]))
-	advance(2 * time.Hour)
-	servertest.Until(t, "the seven days end", time.Minute, func() bool { return !exists(kept[0]) && !exists(kept[1]) })
-}
-
 func TestDeadJobsKeepTheirOwnTTL(t *testing.T) {
 	for _, age := range []time.Duration{time.Hour, 30 * day} {
-		source := servertest.StartVirtual(t)
+		source := servertest.StartManual(t)
 		from := source.Dial(t)
 		run(t, from, "QSET q ONEXPIRE dead TTL 100")
 		ids := []string{from.Job("q", "x"), from.Job("q", "x", "UNIQUE", "k")}

@@ -1,5 +1,0 @@
-package intake
-
-// The tests run whole nodes, so they are outside of the package. This file shows them what else they need.
-
-const HandoverReserveBytes = reserveBytes

@@ -1,8 +1,0 @@
-package publish
-
-// The tests run whole nodes, so they are outside of the package. This file shows them what else they need.
-
-const (
-	CountHead      = countHead
-	PublishBacklog = publishBacklog
-)

@@ -1,9 +1,0 @@
-package clustered
-
-import (
-	"testing"
-
-	"github.com/disqo/disqo/server/tests/servertest"
-)
-
-func TestMain(m *testing.M) { servertest.MainParallel(m, 12) }
