@@ -20,7 +20,7 @@ import (
 
 // A rewrite of the AOF never holds a shard's lock for long, even with very many jobs.
 //
-//	go test ./server/node/persistence -run RewriteHolds -v -holds.jobs 10000000
+//	go test -tags integration ./server/node/persistence -run RewriteHolds -v -holds.jobs 10000000
 func TestRewriteHolds(t *testing.T) {
 	dir := t.TempDir()
 	n, err := node.New(node.Options{ID: nodetest.ID})

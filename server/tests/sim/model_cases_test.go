@@ -1,3 +1,5 @@
+//go:build integration
+
 package sim
 
 import (
@@ -270,6 +272,19 @@ var modelCases = map[string]string{
 		A reconnects
 		B GETJOB HELD FROM q
 		B reconnects`, 2),
+}
+
+func TestCasesOfTheModel(t *testing.T) {
+	t.Parallel()
+	for name, script := range modelCases {
+		t.Run(name, func(t *testing.T) {
+			for seed := range uint64(4) {
+				s := newSim(Options{Seed: seed, Time: time.Millisecond})
+				s.recoverPanics(func() { compareScript(t, s, script) })
+				require.Nil(t, s.failure, "seed %d: %v", seed, s.failure)
+			}
+		})
+	}
 }
 
 func compareScript(t *testing.T, s *sim, script string) {

@@ -9,6 +9,8 @@ import (
 	"strconv"
 	"strings"
 
+	"flag"
+
 	"github.com/stretchr/testify/require"
 )
 
@@ -56,3 +58,5 @@ func TestScale(t *testing.T) {
 		require.Nil(t, failure)
 	}
 }
+
+var scaleNodes = flag.String("scale.nodes", "3,20", "TestScale: numbers of nodes")

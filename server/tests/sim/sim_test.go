@@ -93,5 +93,3 @@ func TestParseSteps(t *testing.T) {
 		require.ErrorContains(t, err, "1-3,7")
 	}
 }
-
-var scaleNodes = flag.String("scale.nodes", "3,20", "TestScale: numbers of nodes")

@@ -5,6 +5,8 @@ package sim
 import (
 	"testing"
 
+	"fmt"
+
 	"github.com/stretchr/testify/require"
 )
 
@@ -35,4 +37,30 @@ func TestJobsThatNeverArrivedReturn(t *testing.T) {
 		c.pass(takeoverTime + 2*orphanTime)
 		require.Equal(t, tiedJobs, served(workers))
 	})
+}
+
+// eachFailover runs a test with tiedJobs queued jobs. As many others are with workers that stay, and must not be delivered again.
+func eachFailover(t *testing.T, test func(t *testing.T, c tieCase, k tiedKind, failLeader func())) {
+	t.Parallel()
+	for kind, k := range tiedKinds {
+		for fault, fail := range nodeFaults {
+			for _, nodes := range []int{3, 5} {
+				t.Run(fmt.Sprint(kind, " ", fault, " ", nodes), func(t *testing.T) {
+					withTies(t, nodes, func(c tieCase) {
+						for range 2 * tiedJobs {
+							k.add(c)
+						}
+						c.pass(second)
+						staying := k.workers(c.home)
+						c.pass(second)
+						require.Equal(t, tiedJobs, served(staying))
+						test(t, c, k, func() { fail(c.sim, c.leader) })
+						late := k.workers(c.other)
+						c.pass(minute)
+						require.Zero(t, served(late))
+					})
+				})
+			}
+		}
+	}
 }
