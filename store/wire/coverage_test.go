@@ -1,6 +1,7 @@
 package wire
 
 import (
+	"slices"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -31,8 +32,15 @@ func TestCoverageAndEraseSkipUnknownFields(t *testing.T) {
 
 func TestPinnedCoverageAndErase(t *testing.T) {
 	t.Parallel()
-	wiretest.Bytes(t, "COVERAGE", exampleCoverage.Append(nil))
-	wiretest.Bytes(t, "ERASE", exampleErase.Append(nil))
+	coverage := exampleCoverage
+	coverage.Scarce = slices.Clone(coverage.Scarce) // pinWithFlags writes to it
+	pinWithFlags(t, "COVERAGE", &coverage, DecodeCoverage)
+	empty := &Coverage{Node: nodeset.ID{1}}
+	wiretest.Message(t, "COVERAGE empty", empty, empty.Append(nil), DecodeCoverage)
+	pinWithFlags(t, "ERASE", new(exampleErase), func(b []byte) (*Erase, error) {
+		m, err := DecodeErase(b)
+		return &m, err
+	})
 }
 
 // Whatever is accepted means the same when it is sent on.

@@ -19,6 +19,7 @@ func TestPinnedNumbers(t *testing.T) {
 		}
 	}
 	wiretest.Text(t, "kind that announces tagged fields", fmt.Sprint(uint8(KindTagged)))
+	wiretest.Text(t, "kind's bit for tagged fields", fmt.Sprint(uint8(Tagged)))
 	for name, values := range map[string]any{
 		"Op":        []Op{OpAck, OpFastAck, OpNack, OpBury, OpWorking, OpKick, OpEnqueue, OpDequeue, OpPromote, OpDiscard, OpLook},
 		"Step":      []Step{AskQueues, AskNames, AskAll, AskMisplaced, AskAgain, AskCopies, Want, Offer, Named, Answered, Counted, Past, AskSizes},
@@ -27,6 +28,7 @@ func TestPinnedNumbers(t *testing.T) {
 		"Fate":      []Fate{Acknowledged, Deleted, Expired, Failed},
 		"Fitness":   []Fitness{Fit, Full, Leaving, Ending, Sick},
 		"ListPhase": []ListPhase{ListUndecided, ListReversed, ListDecided},
+		"Loss":      []Loss{LostTrace, LostError, LostWorker},
 		"SkipCause": []SkipCause{SkipError, SkipUnique, SkipDeadJob, SkipMaxLen, SkipQuota, SkipPause, SkipMemory, SkipDisk, SkipCopies, SkipSettings, SkipMissed},
 		"Outcome":   []Outcome{Lives, Done, Died, Gone, Unknown},
 	} {
@@ -78,6 +80,19 @@ func TestPinnedPackets(t *testing.T) {
 		"DROPPED recall":         &Dropped{ID: id, Recall: true, Cutoff: CutoffAfter(5)},
 		"PAUSE of a tube":        &Pause{Queue: []byte("q"), State: 1, At: 2, For: 3, TubeAt: 4},
 		"LIST phase":             &List{Queue: []byte("q"), Tail: 2, Phase: ListReversed},
+		"CLAIM replaces":         &Claim{ID: id, Round: 1, Queue: []byte("q"), Key: "key", Replaces: true},
+		"CLAIM displaces":        &Claim{ID: id, Round: 1, Queue: []byte("q"), Key: "key", Displaces: []jobid.ID{{2}, {3}}},
+		"CLAIMED in doubt":       &Claimed{ID: id, Round: 1, TakenBy: jobid.ID{2}, Holding: Holding{InDoubt: true}},
+		"CLAIMED predecessors":   &Claimed{ID: id, Round: 1, Predecessors: []Predecessor{{ID: jobid.ID{2}, Created: 3}, {ID: jobid.ID{4}}}},
+		"REFUSED number":         &Refused{ID: id, Handover: 1, QueuedAt: 2, Number: 300},
+		"UPDATE expired":         &Update{ID: id, Attributes: &Attributes{Reason: []byte(ExpiredReason), Expired: true}},
+		"UPDATE mimics expiry":   &Update{ID: id, Attributes: &Attributes{Reason: []byte(ExpiredReason)}},
+		"UPDATE lease counted":   &Update{ID: id, Attributes: &Attributes{Reason: why, LeaseCounted: true}},
+		"FAILURE lost texts":     &LastFailure{ID: id, Failure: Failure{At: 1, Trace: why, Lost: LostTrace | LostWorker}},
+		"KEY fixed copies":       &KeptKey{ID: id, Queue: []byte("q"), Key: "key", Added: 1, Left: 2, Copies: 3, Fixed: true},
+		"FINISHED fixed copies": &Finished{
+			ID: id, Job: Job{Queue: "q", Retry: 1, Repl: 2}, Attributes: &Attributes{Reason: why}, End: End{At: 4}, FixedRepl: true,
+		},
 		"FINISHED head start": &Finished{
 			ID: id, Job: Job{Queue: "q", Retry: 1, Repl: 2, HeadStart: 3}, Attributes: &Attributes{Reason: why}, End: End{At: 4},
 		},
