@@ -160,12 +160,17 @@ type database struct {
 	name string
 }
 
-func (s *server) newDatabase(t testing.TB, options ...string) *database {
+func (s *server) emptyDatabase(t testing.TB) *database {
 	d := &database{server: s, t: t, name: fmt.Sprint("shop", s.names.Add(1)), DB: s.open("")}
 	d.do("CREATE DATABASE " + d.name)
 	require.NoError(t, d.Close())
 	d.DB = s.open(d.name)
 	t.Cleanup(func() { require.NoError(t, d.Close()) })
+	return d
+}
+
+func (s *server) newDatabase(t testing.TB, options ...string) *database {
+	d := s.emptyDatabase(t)
 	var schema strings.Builder
 	require.Zero(t, run(t.Context(), append([]string{d.address(), "--schema"}, options...), &schema, os.Stderr))
 	d.do(schema.String())

@@ -38,6 +38,7 @@ func TestOutbox(t *testing.T) {
 				test(t, &outbox{s.newDatabase(t), broker, broker.Dial(t)})
 			})
 		}
+		testReleasedTables(t, s)
 	})
 }
 
