@@ -71,7 +71,7 @@ compare: build ## measure side by side with AGAINST=disque=path/to/disque-server
 performance: build ## measure the rates in docs/performance.md, and write them there; AGAINST=disque=path/to/disque-server
 	bash .ci/performance "$(AGAINST)"
 
-ratios: build ## measure the ratios to Redis in docs/performance.md, and write them there; OLDER=0.5:disqo=path/to/disqo
+ratios: build ## measure the ratios to Redis in docs/performance.md, and write them there; OLDER=0.6:disqo=path/to/disqo
 	bash .ci/performance --ratios "$(OLDER)"
 
 against-libraries: build ## print how fast the packages are against asynq, Sidekiq, node-redis, Celery and Laravel on Redis, and tasks against jobs (15 minutes)

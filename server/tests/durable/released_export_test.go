@@ -32,12 +32,16 @@ func TestReleasedExport(t *testing.T) {
 	for _, release := range releases[4:] {
 		eachArchive(t, []string{release}, "restored", func(t *testing.T, data string, open opener) {
 			broker := open(t, t.TempDir())
-			file := filepath.Join("testdata", release, "export.jsonl")
-			out, err := exec.CommandContext(t.Context(), servertest.Binary(t), "import", file, "--to", broker.resp).CombinedOutput()
-			require.NoError(t, err, "%s", out)
+			importExport(t, filepath.Join("testdata", release, "export.jsonl"), broker)
 			checkRestored(t, data, broker)
 		})
 	}
+}
+
+func importExport(t *testing.T, file string, broker addresses) {
+	t.Helper()
+	out, err := exec.CommandContext(t.Context(), servertest.Binary(t), "import", file, "--to", broker.resp).CombinedOutput()
+	require.NoError(t, err, "%s", out)
 }
 
 func checkRestored(t *testing.T, data string, broker addresses) {

@@ -1,7 +1,7 @@
 // Package released tests that everything that programs and users can rely on since a release still works the same: the
 // broker's interface (TestInterface), what the client packages export (TestExports), the released client packages
-// (TestClientPackages), a rolling upgrade (TestUpgrade), clusters with nodes of the latest release (TestMixedCluster),
-// and the refusal of older nodes (TestSkippedRelease).
+// (TestClientPackages), a rolling upgrade (TestUpgrade), clusters with released nodes (TestMixedCluster), stored tasks
+// (TestStoredBatch), and the refusal of nodes before oldestPeer (TestSkippedRelease).
 // It also tests that the archives contain all licences.
 // All tests have the build tag integration. Most need the Git history or other languages.
 //
@@ -12,13 +12,13 @@
 // may list more items. If a fact was changed on purpose, its line has the reason after "#". The value * stands for
 // any value.
 //
-// To add a release, append its commit to releases here and in package durable, which has its data. Probe what is new in it,
-// and add a program to releasedPrograms. Then write its lists:
+// To add a release, append its commit to releases here, in package durable, which has its data, and in cmd/disqo-outbox, which
+// has its tables. Probe what is new in it, and add a program to releasedPrograms. Then write its lists:
 //
 //	git worktree add /tmp/release <commit>
 //	cp -r server/tests/{released,servertest,threads} /tmp/release/server/tests/
 //	(cd /tmp/release && go test -tags integration ./server/tests/released -run 'Interface|Exports' -record)
 //	cp -r /tmp/release/server/tests/released/testdata/<commit> server/tests/released/testdata/
 //
-// Delete the lines that depend on timing, such as the entries of the slow log and of the history.
+// Delete the lines that depend on timing, such as the entries of the slow log and of the history, and the counts of queues.
 package released

@@ -24,7 +24,7 @@ const (
 // The Go packages still export all that they did in each release, with the same signatures.
 func TestExports(t *testing.T) {
 	t.Parallel()
-	goExports(t, "client", "client/disqotest").hold(t, "go")
+	goExports(t, "client", "client/disqotest", "client/task").hold(t, "go")
 }
 
 // goExports records the exported names of packages of this module, with their types.

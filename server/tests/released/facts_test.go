@@ -18,7 +18,7 @@ import (
 )
 
 // releases are the released commits, the oldest first.
-var releases = []string{"1a4eecd", "1de8fb5", "6fb5e40", "4ec6773", "33ec685"}
+var releases = []string{"1a4eecd", "1de8fb5", "6fb5e40", "4ec6773", "33ec685", "12fd3036"}
 
 var latest = releases[len(releases)-1]
 
@@ -60,7 +60,7 @@ func (f *facts) hold(t *testing.T, name string) {
 		}
 		text, err := os.ReadFile(path)
 		if release != latest && errors.Is(err, fs.ErrNotExist) {
-			continue // 0.1 had no client packages
+			continue // 0.1 had no client packages, and that for Node.js came with 0.6
 		}
 		require.NoError(t, err)
 		lists += string(text)

@@ -128,6 +128,13 @@ DELETE /v1/settings/steps
 GET /v1/canstop
 GET /v1/queues?sort=memoryBytes
 GET /v1/queues/steps?local=true
+POST /v1/queues/tasks/jobs?unique=k&replace=true&delay=600&maxdelay=6000 {"task":"resize"}
+GET /v1/jobs?queue=tasks&state=delayed&soonest=true
+POST /v1/jobs/ID:bury?reason=gone
+GET /v1/queues/tasks/reasons?samecause=true
+POST /v1/jobs:delete?unfinished=true {"ids":["ID"]}
+POST /v1/queues/tasks/jobs {"task":"disqo.batch","args":{"total":2,"done":1,"dead":0,"unknown":0}}
+GET /v1/jobs/ID?body=false
 `
 
 // routes records the status and the fields of each HTTP reply, and what OpenAPI says about the paths.

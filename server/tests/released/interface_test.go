@@ -14,7 +14,7 @@ func TestInterface(t *testing.T) {
 	seen := newFacts()
 	p := servertest.Exec(t, "--appendonly", "yes", "--http-port", "0")
 	for _, probe := range []func(*testing.T, *servertest.Process, *facts){
-		commands, replies, features, settings, production, sentinel, tubes, channels, outcomes, blocking, sections,
+		commands, replies, features, settings, production, replacing, sentinel, tubes, channels, outcomes, blocking, sections,
 		directives, programs, routes, full, metrics,
 	} {
 		probe(t, p, seen)

@@ -11,10 +11,10 @@ import (
 	"github.com/disqo/disqo/server/tests/servertest"
 )
 
-// A node of the latest release gets a progress text as the owner of a job, or as a holder. It would not spare a finished job.
+// A node of 0.5 gets a progress text as the owner of a job, or as a holder. It would not spare a finished job.
 func TestMixedClusterTakesProgress(t *testing.T) {
 	t.Parallel()
-	inBothDirections(t, func(t *testing.T, origin, other string) {
+	inBothDirections(t, oldestPeer, func(t *testing.T, origin, other string) {
 		nodes := startCluster(t, withLog, origin, other).dial(t)
 		id := nodes[0].Job("q", "body", "REPLICATE", "2", "RETRY", "600")
 		job := servertest.Decode(t, nodes[0].Do("GETJOB", "WITHTOKEN", "FROM", "q")).([]any)[0].([]any)

@@ -11,7 +11,7 @@ import (
 	"github.com/disqo/disqo/server/tests/servertest"
 )
 
-// The latest release reads what REPLACE has left behind. While one of its nodes runs, REPLACE is refused.
+// Version 0.5 reads what REPLACE has left behind. While one of its nodes runs, REPLACE is refused.
 func TestReplaceAndGoingBack(t *testing.T) {
 	t.Parallel()
 	current := servertest.Binary(t)
@@ -23,7 +23,7 @@ func TestReplaceAndGoingBack(t *testing.T) {
 	deleted := add("deleted")
 	latestJob := add("latest")
 
-	old := releasedBinary(t, latest)
+	old := releasedBinary(t, oldestPeer)
 	for i, n := range nodes {
 		n.restart(t, old)
 		nodes.awaitLinks(t)

@@ -8,11 +8,11 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// A node of the latest release refuses the options that it does not know, so no search omits its jobs silently. KICK needs only the
+// A node of 0.5 refuses the options that it does not know, so no search omits its jobs silently. KICK needs only the
 // client's node.
 func TestMixedClusterSearches(t *testing.T) {
 	t.Parallel()
-	inBothDirections(t, func(t *testing.T, origin, other string) {
+	inBothDirections(t, oldestPeer, func(t *testing.T, origin, other string) {
 		nodes := startCluster(t, withLog, origin, other).dial(t)
 		for _, reason := range []string{"HTTP 410", "HTTP 503"} {
 			require.Equal(t, ":1\r\n", nodes[0].Do("BURY", nodes[0].Job("q", "body", "REPLICATE", "1"), "REASON", reason))

@@ -3,6 +3,7 @@
 package released
 
 import (
+	"slices"
 	"testing"
 
 	"github.com/disqo/disqo/server/tests/servertest"
@@ -23,9 +24,19 @@ type mixedSteps struct {
 	finish func(t *testing.T, nodes []*servertest.Client)       // the last node has not the version of the first
 }
 
-// inBothDirections runs a test twice: once with each version in the role of the origin.
-func inBothDirections(t *testing.T, test func(t *testing.T, origin, other string)) {
-	old := releasedBinary(t, latest)
+// withEachPeer runs a test for each release whose nodes work with this version.
+func withEachPeer(t *testing.T, test func(t *testing.T, release string)) {
+	for _, release := range releases[slices.Index(releases, oldestPeer):] {
+		t.Run(release, func(t *testing.T) {
+			t.Parallel()
+			test(t, release)
+		})
+	}
+}
+
+// inBothDirections runs a test twice: once with a release in the role of the origin, and once with this version.
+func inBothDirections(t *testing.T, release string, test func(t *testing.T, origin, other string)) {
+	old := releasedBinary(t, release)
 	today := servertest.Binary(t)
 	t.Run("from the release", func(t *testing.T) { t.Parallel(); test(t, old, today) })
 	t.Run("from today", func(t *testing.T) { t.Parallel(); test(t, today, old) })
@@ -34,7 +45,7 @@ func inBothDirections(t *testing.T, test func(t *testing.T, origin, other string
 // What a client does at one node counts at the nodes of the other version.
 func TestMixedCluster(t *testing.T) {
 	t.Parallel()
-	inBothDirections(t, checkMixedCases)
+	withEachPeer(t, func(t *testing.T, release string) { inBothDirections(t, release, checkMixedCases) })
 }
 
 func checkMixedCases(t *testing.T, origin, other string) {
@@ -49,7 +60,7 @@ func checkMixedCases(t *testing.T, origin, other string) {
 // A node that was down meanwhile catches up from nodes of the other version.
 func TestMixedClusterCatchesUp(t *testing.T) {
 	t.Parallel()
-	inBothDirections(t, func(t *testing.T, origin, other string) {
+	inBothDirections(t, latest, func(t *testing.T, origin, other string) {
 		nodes := startCluster(t, withLogAndTubes, origin, origin, other)
 		r := beginCases(t, nodes, mixedCases)
 		nodes[2].Kill()
@@ -71,7 +82,7 @@ func TestMixedClusterRelays(t *testing.T) {
 			relayed = append(relayed, c)
 		}
 	}
-	inBothDirections(t, func(t *testing.T, origin, other string) {
+	inBothDirections(t, latest, func(t *testing.T, origin, other string) {
 		nodes := startCluster(t, withLogAndTubes, origin, other, other)
 		r := beginCases(t, nodes, relayed)
 		nodes[2].Kill()

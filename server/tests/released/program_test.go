@@ -65,7 +65,7 @@ func directives(t *testing.T, p *servertest.Process, seen *facts) {
 // programs records subcommands, options and exit codes.
 func programs(t *testing.T, broker *servertest.Process, seen *facts) {
 	bin := t.TempDir()
-	servertest.Build(t, "../../..", bin, "./cmd/disqo-check-aof", "./cmd/disqo-bench")
+	servertest.Build(t, "../../..", bin, "./cmd/disqo-check-aof", "./cmd/disqo-bench", "./cmd/disqo-outbox")
 	disqo := servertest.Binary(t)
 	port := broker.Addr[strings.LastIndexByte(broker.Addr, ':')+1:]
 	web := broker.Dial(t).Info("server", "http_port")
@@ -85,6 +85,10 @@ func programs(t *testing.T, broker *servertest.Process, seen *facts) {
 		"disqo export --help", "disqo export - --from 127.0.0.1:PORT", "disqo export - --from 127.0.0.1:1", "disqo export --nosuch",
 		"disqo --stopcheck --http-port WEB", "disqo --stopcheck --port PORT", "disqo --stopcheck --port 1",
 		"disqo --configcheck --profile production", "disqo --configcheck --profile nosuch",
+		"disqo --configcheck --compatibility 0.4", "disqo --configcheck --compatibility nosuch",
+		"disqo --configcheck --port 60000 --cluster-port 7712",
+		"disqo-outbox --help", "disqo-outbox --version", "disqo-outbox --nosuch", "disqo-outbox nosuch://",
+		"disqo-outbox postgres://127.0.0.1/shop --schema", "disqo-outbox mysql://127.0.0.1/shop --schema --table jobs",
 		"disqo-check-aof --help", "disqo-check-aof", "disqo-check-aof " + unused,
 		"disqo-bench load -h", "disqo-bench compare -h", "disqo-bench page -h", "disqo-bench torture kill -h",
 		"disqo-bench torture cluster -h", "disqo-bench sim -h", "disqo-bench nosuch",

@@ -13,13 +13,17 @@ import (
 	"github.com/disqo/disqo/server/tests/servertest"
 )
 
-// A cluster is upgraded from the latest release to this version and back, one node after the other. All the time, clients
+// A cluster is upgraded from a release to this version and back, one node after the other. All the time, clients
 // use jobs, lists, keys and tokens. No job is lost, and none comes twice. Each mix of versions also leaves elements, keys,
 // deliveries, schedules, results, settings of queues, members of a sorted set, and revised, buried and dead jobs behind. These must
 // stay what they are in all later mixes.
 func TestUpgrade(t *testing.T) {
 	t.Parallel()
-	old := releasedBinary(t, latest)
+	withEachPeer(t, upgradeAndGoBack)
+}
+
+func upgradeAndGoBack(t *testing.T, release string) {
+	old := releasedBinary(t, release)
 	u := startUpgrade(t, old, listLoad(), keyLoad())
 	var state lasting
 	u.afterRestart = func(changed int, step string) {

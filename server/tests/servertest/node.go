@@ -17,10 +17,16 @@ const toolMissing = 3
 // or require "disqo"; one elsewhere can require it with NODE_PATH=dir/node_modules. It calls Missing if a tool is not installed.
 func BuildNodePackage(t testing.TB, dir string) (node string) {
 	t.Helper()
-	node = Need(t, "node")
 	module, err := exec.CommandContext(t.Context(), "go", "env", "GOMOD").Output()
 	require.NoError(t, err)
-	script := filepath.Join(filepath.Dir(strings.TrimSpace(string(module))), "client", "node", "build.js")
+	return BuildNodePackageFrom(t, filepath.Dir(strings.TrimSpace(string(module))), dir)
+}
+
+// BuildNodePackageFrom is BuildNodePackage for the sources in root, such as those of a release.
+func BuildNodePackageFrom(t testing.TB, root, dir string) (node string) {
+	t.Helper()
+	node = Need(t, "node")
+	script := filepath.Join(root, "client", "node", "build.js")
 	out, err := exec.CommandContext(t.Context(), node, script, filepath.Join(dir, "node_modules", "disqo")).CombinedOutput()
 	if exit, ok := errors.AsType[*exec.ExitError](err); ok && exit.ExitCode() == toolMissing {
 		Missing(t, "%s", out)

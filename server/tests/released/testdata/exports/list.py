@@ -5,8 +5,10 @@ Signatures are read from the source, because their printed form differs between 
 
 import ast
 import inspect
+import re
 
 import disqo
+import disqo.__main__
 import disqo.celery
 import disqo.kombu_plugin
 
@@ -61,14 +63,23 @@ def members(name, cls):
             note(f"{name}.{node.attr}", "attribute")
 
 
-for exported in disqo.__all__:
-    value = getattr(disqo, exported)
-    if inspect.isclass(value):
-        members(f"disqo.{exported}", value)
-    elif inspect.ismodule(value):
-        note(f"disqo.{exported}", "module")
-    else:
-        function(f"disqo.{exported}", ast.parse(inspect.getsource(value)).body[0])
+def exports(module, names):
+    for exported in names:
+        name = f"{module.__name__}.{exported}"
+        value = getattr(module, exported)
+        if inspect.isclass(value):
+            members(name, value)
+        elif inspect.ismodule(value):
+            note(name, "module")
+            exports(value, value.__all__)
+        else:
+            function(name, ast.parse(inspect.getsource(value)).body[0])
+
+
+exports(disqo, disqo.__all__)
+exports(disqo.celery, ["progress", "raise_if_cancelled"])
+for option in re.findall(r"^  (?:-\w.*?, )?(--[\w-]+)", disqo.__main__._parser().format_help(), re.MULTILINE):
+    note(f"python -m disqo {option}", "yes")
 for exported, value in inspect.getmembers(disqo.celery, inspect.isclass):
     if value.__module__ == "disqo.celery" and public(exported):
         members(f"disqo.celery.{exported}", value)
