@@ -79,6 +79,9 @@ func (l *Links) serveInbound(nc net.Conn) {
 	}
 	if err == nil {
 		err = in.serve()
+		if p := l.peer(in.hello.ID); p != nil && in.opened {
+			p.recordEnd(err)
+		}
 	} else if !errors.Is(err, io.EOF) {
 		l.sendCloseReason(nc, err)
 	}

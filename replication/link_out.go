@@ -145,14 +145,19 @@ func (k *link) serve() error {
 	if k.peer.links.suspended.Load() != nil { // Suspend came during the dial
 		k.out.fail(errSuspended)
 	}
-	wg.Go(k.write)
+	var writeErr error
+	wg.Go(func() { writeErr = k.write() })
 	wg.Go(func() { k.out.connEnded(k.readReplies()) })
 	k.peer.links.o.Changed()
 	_ = k.out.waitConnEnd()
 	k.nc.Close()
 	close(k.done)
 	wg.Wait()
-	return k.out.waitConnEnd() // the writer may have failed meanwhile
+	err := k.out.waitConnEnd() // the writer may have failed meanwhile
+	if writeErr == nil {       // if the writer gets a reset, the reader sees an ordinary end
+		k.peer.recordEnd(err)
+	}
+	return err
 }
 
 // drain sends all that waits for the peer, and closes this side of the connection. It returns when the peer has
@@ -191,7 +196,7 @@ func (k *link) renew(ctx context.Context) {
 }
 
 // write sends what is in the outbox. Each write has its own deadline.
-func (k *link) write() {
+func (k *link) write() error {
 	l := k.peer.links
 	for {
 		out, ok := k.out.take()
@@ -200,7 +205,7 @@ func (k *link) write() {
 			if k.out.finishConn() && cannotDrain() {
 				k.nc.Close()
 			}
-			return
+			return nil
 		}
 		for !out.empty() {
 			b := out.head()
@@ -210,7 +215,7 @@ func (k *link) write() {
 			}
 			if err != nil {
 				k.out.fail(err)
-				return
+				return err
 			}
 			l.bytesSent.Add(int64(len(b)))
 			k.out.sent(&out)

@@ -36,6 +36,7 @@ type peer struct {
 	dialRequests chan struct{}        // capacity 1; asks run to dial now
 	link         atomic.Pointer[link] // nil if there is no established link
 	refused      atomic.Bool          // see LinkState.Refused
+	closedAt     atomic.Int64         // ms; see LinkState.ClosedAt
 	declined     atomic.Bool          // the peer has answered the last dial, but there is no link
 	inboundAt    atomic.Int64         // ms: when the peer's own link last brought something
 	uncounted    atomic.Bool          // the last reply is no answer yet; changed under mu

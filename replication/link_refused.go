@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"net"
 	"strings"
 	"syscall"
 
@@ -42,6 +43,20 @@ func (p *peer) isHangUp(err error) bool {
 	return closed && p.lastReply != 0
 }
 
+// isUnreachable reports whether the error of a dial says that the peer's machine has not answered.
+func isUnreachable(err error) bool {
+	var op *net.OpError
+	return errors.As(err, &op) && op.Op == "dial" && !errno.Is(err, syscall.ECONNREFUSED, syscall.ECONNRESET)
+}
+
+// recordEnd notes why a link in either direction has ended; see LinkState.ClosedAt. A process that has not read everything resets the link,
+// but that seldom happens to both.
+func (p *peer) recordEnd(err error) {
+	if errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF) {
+		p.closedAt.Store(int64(p.links.o.Now()))
+	}
+}
+
 // recordDial notes how a dial has ended; see LinkState.Refused. A dial that was cancelled or never began changes
 // nothing.
 func (p *peer) recordDial(err error) {
@@ -49,6 +64,9 @@ func (p *peer) recordDial(err error) {
 		return
 	}
 	p.declined.Store(errors.As(err, new(closeError)) || errors.Is(err, admission.ErrOutdated))
+	if err == nil || p.declined.Load() || isUnreachable(err) {
+		p.closedAt.Store(0)
+	}
 	stillGone := err != nil && p.refused.Load() // the address of a container vanishes soon after its process
 	gone := isRefusal(err) || p.isHangUp(err) || stillGone
 	refused := gone && !p.links.hearsFrom(p)              // a firewall may refuse connections, too

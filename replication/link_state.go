@@ -22,6 +22,9 @@ type LinkState struct {
 	// Refused says that the peer's process seems to be gone: a dial was refused, a proxy hung up, or another node answered. It stays
 	// true until a link works in either direction.
 	Refused bool
+	// ClosedAt is when the peer's machine has closed a link in order, as it does when the process ends. A firewall only drops or resets
+	// connections. It is 0 again once a dial reaches a process of the peer, or does not reach its machine.
+	ClosedAt unit.Millis
 	// Unfit says that the peer runs, but cannot work with this node: it declines links, or they work in only one direction.
 	Unfit bool
 
@@ -48,6 +51,7 @@ func (l *Links) State(id nodeset.ID) LinkState {
 		s.Delayed = k.out.isDelayed()
 	} else {
 		s.Refused = p.refused.Load()
+		s.ClosedAt = unit.Millis(p.closedAt.Load())
 	}
 	return s
 }

@@ -67,6 +67,10 @@ func (n hooks) MayFindJobs() bool { return n.Recovery.MayFindJobs() }
 
 func (n hooks) PromisedCopies() int { return max(n.Queues.PromisedCopies(), n.Peers.Voters()/2+1) }
 
+func (n hooks) AskForReceipt(round uint64, to nodeset.Node) bool {
+	return n.OwnerCalls.AskForDetails(round, to)
+}
+
 // For package shards.
 
 func (n hooks) DefaultCopies() int { return n.Queues.DefaultCopies() }

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/disqo/disqo/server/internal/fault"
+	"github.com/disqo/disqo/server/node/absence"
 	"github.com/disqo/disqo/server/node/peers"
 	"github.com/disqo/disqo/server/node/shards"
 	"github.com/disqo/disqo/server/session/output"
@@ -35,6 +36,8 @@ type pendingAdd struct {
 	err      error       // of addFailed
 	unique   bool        // the job has a key, so it may have been added later than the command was executed
 	released atomic.Bool // Added no longer uses it
+
+	receipt *absence.Receipt // the reply waits for it, too; may be nil
 
 	fenced bool // a removal has overtaken it; see fence.go
 	fence  fenceLink
@@ -107,6 +110,9 @@ func (s *Session) Add(spec *model.Spec, timeout unit.Millis, async bool) {
 	spec.Adder = a
 	a.keeps = s.Exec.IsRunning() && s.Exec.exemptJob(spec)
 	id, waits, err := s.Node.Queues.Add(spec, async, &s.Logged)
+	if err == nil && s.Node.Absence.IsScarce(spec.Sync) {
+		waits = a.announce(spec, timeout, waits)
+	}
 	if !waits {
 		s.sparePendingAdd(a)
 	}
@@ -128,6 +134,38 @@ func (s *Session) Add(spec *model.Spec, timeout unit.Millis, async bool) {
 		}
 		s.awaitCopies(a, len(s.Reply.B)-idReply, len(spec.Body), timeout)
 	}
+}
+
+// announce tells the peers that jobs are confirmed with fewer copies than usual. It reports whether the reply must wait.
+func (a *pendingAdd) announce(spec *model.Spec, timeout unit.Millis, awaitsCopies bool) (waits bool) {
+	wait := unit.Millis(absence.ReceiptWait)
+	if timeout > 0 {
+		wait = min(wait, min(wait, timeout)+receiptGrace)
+	}
+	a.receipt = a.s.Node.Absence.Announce(spec.Queue, spec.Sync, wait, a.s.wake)
+	if a.receipt != nil && !awaitsCopies {
+		a.outcome.Store(addDone)
+	}
+	return awaitsCopies || a.receipt != nil
+}
+
+// receiptGrace is how long a receipt may take beyond the timeout of an ADDJOB, which is meant for copies. It is in milliseconds.
+const receiptGrace = 1000
+
+const noMajorityText = "NOREPL This node cannot confirm the command, which may or may not take effect: " + peers.NoMajority
+
+// awaitReceipt is Step for jobs that have their copies.
+func (a *pendingAdd) awaitReceipt() bool {
+	a.until = 0 // the receipt has its own deadline
+	over, heard := a.receipt.Poll()
+	if heard {
+		a.receipt = nil
+		return a.Step()
+	}
+	if over {
+		a.fail(noMajorityText)
+	}
+	return over
 }
 
 // The values of the argument push.
@@ -184,6 +222,9 @@ func (a *pendingAdd) Step() bool {
 	case addWaits:
 		return a.endIfHopeless()
 	case addDone:
+		if a.receipt != nil {
+			return a.awaitReceipt()
+		}
 		if a.began != 0 {
 			s.Stats.Copies.Add(time.Duration(s.Ticks() - a.began))
 		}
@@ -228,7 +269,7 @@ func (a *pendingAdd) endIfHopeless() bool {
 	s := a.s
 	if s.Node.Peers.LacksMajority() && s.forwarded == nil && !a.slot.InExec() {
 		a.Cancel()
-		a.fail("NOREPL This node cannot confirm the command, which may or may not take effect: " + peers.NoMajority)
+		a.fail(noMajorityText)
 		return true
 	}
 	if s.Sickness() != nil && !s.Client.Killed.Load() {

@@ -272,6 +272,9 @@ func (q *FanOut) faultAt(id string, reply []byte) error {
 // Complete reports whether all nodes have answered so far, except those that are excused.
 func (q *FanOut) Complete() bool { return q.excuses.Cover(q.silent, q.concern) }
 
+// KnowsOfGap reports whether a node that has not answered was last known to have jobs that the others may lack.
+func (q *FanOut) KnowsOfGap() bool { return q.excuses.KnowOfGap(q.silent, q.concern) }
+
 // noAnswer names the nodes that have not answered. They have failed, or are frozen or loading.
 func (q *FanOut) noAnswer() string {
 	return "no answer from " + strings.Join(slices.Sorted(slices.Values(q.silent)), " ")

@@ -315,7 +315,11 @@ func (s *Session) AddElements(p *queueing.Push, add func() (waiting int, err err
 	if err != nil {
 		s.RefuseList(err)
 	}
-	if waiting == 0 {
+	waits := waiting > 0
+	if err == nil && s.Node.Absence.IsScarce(p.Sync) {
+		waits = a.announce(&p.Spec, 0, waits)
+	}
+	if !waits {
 		s.sparePendingAdd(a)
 		return
 	}

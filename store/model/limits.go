@@ -51,5 +51,5 @@ const AnyRetry = 1 << 62
 // MaxSchedule is the maximum length of the text of a schedule, in bytes.
 const MaxSchedule = 60_000
 
-// ScarceCopies is the highest REPLICATE for which a shard knows in which queues it has such jobs; see queues/scarce.go.
+// ScarceCopies is the highest number of copies for which a shard knows in which queues it has such jobs; see queues/scarce.go.
 const ScarceCopies = 2

@@ -34,6 +34,7 @@ import (
 //	Distant       it may be alive, but this node cannot ask it     it may still be delivering its jobs
 //	Absent        nobody has reached it for a few seconds          its jobs with a short RETRY are taken over
 //	Gone          its process has ended, or was silent too long    all its jobs are taken over
+//	Ended         this node has seen its process end               it confirms no jobs behind a partition
 //	Lost          it has been Gone for long, or was replaced       its copies are made again elsewhere
 //
 //	At the leader
@@ -42,7 +43,7 @@ type View struct {
 	Known, Replaced                        nodeset.Set
 	Connected, Ready, Congested, Restarted nodeset.Set
 	Reachable, Full                        nodeset.Set
-	Distant, Gone, Lost                    nodeset.Set
+	Distant, Gone, Ended, Lost             nodeset.Set
 	Gathered                               nodeset.Set
 
 	// Absent has the time of each absence in milliseconds. Jobs with a RETRY up to it are taken over. It doubles instead of

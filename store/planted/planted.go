@@ -105,6 +105,9 @@ const (
 	ForgottenOnlyCopy      // a node that is down is excused although it has the only copy of a job
 	RetriedPredecessor     // a job that REPLACE has displaced returns to its queue
 	EarlyDisplacement      // REPLACE deletes the old job before the new one has its copies
+	WantedCopies           // a node reports the copies that its jobs should have, not those that exist
+	TrustedSilence         // the last report of a node counts although the node may be confirming jobs alone
+	UnheardReport          // a node that was just cut off confirms the only copy of a job before its peers know the queue
 	numBugs
 )
 

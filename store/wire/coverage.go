@@ -10,7 +10,12 @@ type Coverage struct {
 	Stopped bool       // that process has handed its jobs over, and is about to end
 
 	TakenOver []nodeset.ID // the peers for whose jobs the node answers
+	Ended     []nodeset.ID // those of them that it knows not to run
 
+	ByMajority bool // the node confirms no job that makes this report wrong, even if it is cut off
+
+	Counted []nodeset.ID // the peers whose copies the following fields include
+	Copies  uint8        // so many nodes hold each confirmed job, unless Scarce has its queue; 0: unknown, as with version 0.6
 	Scarce  []Scarce
 	Omitted bool // there are more such queues than Scarce can have
 }
@@ -29,6 +34,13 @@ func (m *Coverage) Append(dst []byte) []byte {
 	for i := range m.TakenOver {
 		f = f.withBytes(tagTakenOver, m.TakenOver[i][:])
 	}
+	for i := range m.Ended {
+		f = f.withBytes(tagEnded, m.Ended[i][:])
+	}
+	for i := range m.Counted {
+		f = f.withBytes(tagCounted, m.Counted[i][:])
+	}
+	f = f.withNumber(tagCopies, uint64(m.Copies)).withFlag(tagByMajority, m.ByMajority)
 	for _, s := range m.Scarce {
 		f = f.withBytes(tagScarce, append([]byte{s.Copies, bit(s.Ended, 1)}, s.Queue...))
 	}
@@ -40,7 +52,7 @@ func DecodeCoverage(src []byte) (*Coverage, error) {
 	m := new(Coverage)
 	for rest := tagged(src); len(rest) > 0; {
 		t, value, next, ok := rest.cut()
-		isID := t == tagNode || t == tagTakenOver
+		isID := t == tagNode || t == tagTakenOver || t == tagEnded || t == tagCounted
 		switch {
 		case !ok, isID && len(value) != len(nodeset.ID{}), t == tagScarce && len(value) < 2:
 			return nil, Corrupt("COVERAGE: the field %d is cut off", rest[0])
@@ -48,6 +60,10 @@ func DecodeCoverage(src []byte) (*Coverage, error) {
 			m.Node = nodeset.ID(value)
 		case t == tagTakenOver:
 			m.TakenOver = append(m.TakenOver, nodeset.ID(value))
+		case t == tagEnded:
+			m.Ended = append(m.Ended, nodeset.ID(value))
+		case t == tagCounted:
+			m.Counted = append(m.Counted, nodeset.ID(value))
 		case t == tagScarce:
 			m.Scarce = append(m.Scarce, Scarce{Queue: string(value[2:]), Copies: value[0], Ended: value[1] != 0})
 		}
@@ -57,5 +73,7 @@ func DecodeCoverage(src []byte) (*Coverage, error) {
 	m.StartID = f.number(tagStartID, 1<<64-1)
 	m.Stopped = f.flag(tagStopped)
 	m.Omitted = f.flag(tagOmitted)
+	m.Copies = uint8(f.number(tagCopies, 1<<8-1))
+	m.ByMajority = f.flag(tagByMajority)
 	return m, nil
 }

@@ -43,6 +43,15 @@ func TestPinnedCoverageAndErase(t *testing.T) {
 	})
 }
 
+func TestPinnedCoverageWithCopies(t *testing.T) {
+	t.Parallel()
+	report := &Coverage{Node: nodeset.ID{1}, Ended: []nodeset.ID{{2}}, Counted: []nodeset.ID{{2}, {3}}, Copies: 2, ByMajority: true}
+	wiretest.Bytes(t, "COVERAGE with copies", report.Append(nil))
+	decoded, err := DecodeCoverage(report.Append(nil))
+	require.NoError(t, err)
+	require.Equal(t, report, decoded)
+}
+
 // Whatever is accepted means the same when it is sent on.
 func FuzzDecodeCoverageAndErase(f *testing.F) {
 	f.Add(exampleCoverage.Append(nil))

@@ -40,6 +40,10 @@ const (
 	tagErasure                     // one of Erase.Jobs
 	tagDone                        // Erase.Done
 	tagMimicsExpiry                // Attributes.Expired is false in spite of the reason
+	tagCopies                      // Coverage.Copies
+	tagByMajority                  // Coverage.ByMajority
+	tagEnded                       // one of Coverage.Ended
+	tagCounted                     // one of Coverage.Counted
 )
 
 const (

@@ -46,7 +46,7 @@ func locateAndDelete(s *session.Session, deletion wire.Command, words [][]byte, 
 		}
 	}
 	asking := scope
-	if deletion.Unfinished { // applications cancel jobs also during a rolling restart
+	if deletion.Unfinished { // applications cancel jobs also while a node is down
 		asking = arg.ScopeUnified
 	}
 	q, err := s.BeginFanOutFor(asking, absence.Jobs(ids...))
@@ -72,9 +72,7 @@ func locateAndDelete(s *session.Session, deletion wire.Command, words [][]byte, 
 	if err := oweErasures(q, erased); err != nil {
 		return 0, err
 	}
-	unlocated := absence.Jobs(unknown...)
-	unlocated.OnlyStopped = asking != scope
-	q.Narrow(unlocated)
+	q.Narrow(absence.Jobs(unknown...))
 	certain := q.Complete() || len(unknown) == 0
 	for batch := range slices.Chunk(jobs, fanout.Batch) {
 		n, answered, err := deleteBatch(q, deletion, batch)

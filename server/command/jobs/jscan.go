@@ -174,8 +174,8 @@ func JScan(s *session.Session, args [][]byte) {
 	a, err := parseJScan(s, args)
 	if err == nil && s.Scope(a.Scope) == arg.ScopeUnified {
 		a, err = a.unified(s)
-	} else if err == nil && a.AsksAll() && a.findsByKey() { // applications ask this, also during a rolling restart
-		a.Concern = &absence.Concern{Queue: a.filter.Queue, OnlyStopped: true}
+	} else if err == nil && a.AsksAll() && a.findsByKey() { // applications ask this, also while a node is down
+		a.Concern = &absence.Concern{Queue: a.filter.Queue}
 	}
 	switch {
 	case err != nil:

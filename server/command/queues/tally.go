@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/disqo/disqo/server/command/fanout"
+	"github.com/disqo/disqo/server/internal/fault"
 	"github.com/disqo/disqo/server/node/clock"
 	"github.com/disqo/disqo/server/session"
 	"github.com/disqo/disqo/store/model"
@@ -38,9 +39,15 @@ type nodeCount struct {
 // moves changes whenever a job comes from another node or goes to one. Adding and delivering jobs does not change it.
 type moves struct{ In, Out uint64 }
 
-// CountQueue is the part "count-queue queue allStates". allStates says that jobs which are not queued matter, too.
+const errRejoins fault.Reply = "INCOMPLETE a node is back from a freeze or a partition, and is still locating its jobs; repeat the command"
+
+// CountQueue is the part "count-queue queue allStates [last]". allStates says that jobs which are not queued matter, too. last says that
+// the tally waits no longer, and would call its result complete.
 func CountQueue(s *session.Session, args [][]byte) {
 	allStates, err := fanout.Unpack[bool](args[2], 1)
+	if err == nil && fanout.IsSet(args, 3) && s.Node.Queries.Rejoins(args[1]) {
+		err = errRejoins
+	}
 	if err != nil {
 		s.Fail(err)
 		return
@@ -70,8 +77,8 @@ type tally struct {
 }
 
 // countOnce asks all nodes once.
-func countOnce(q *session.FanOut, name []byte, allStates bool) (c tally, err error) {
-	answers, err := q.AskAll(TallyPart, name, fanout.Pack(allStates))
+func countOnce(q *session.FanOut, name []byte, allStates, last bool) (c tally, err error) {
+	answers, err := q.AskAll(TallyPart, name, fanout.Pack(allStates), fanout.Pack(last))
 	if err != nil {
 		return c, err
 	}
@@ -104,7 +111,8 @@ func tallyAtNodes(s *session.Session, q *session.FanOut, name []byte, allStates 
 	deadline := s.Node.Waits.DeadlineIn(handoverWait)
 	countSettled := func() (tally, error) { // a takeover can begin in any round
 		for {
-			if c, err := countOnce(q, name, allStates); err != nil || !c.handover || deadline.Passed() {
+			last := deadline.Passed()
+			if c, err := countOnce(q, name, allStates, last && q.Complete()); err != nil || !c.handover || last {
 				return c, err
 			}
 			clock.ReceiveBy[struct{}](s.Node.Waits.DeadlineIn(handoverPause), nil)
@@ -127,7 +135,7 @@ func tallyAtNodes(s *session.Session, q *session.FanOut, name []byte, allStates 
 		c, err = countSettled()
 		again = !slices.Equal(before, c.moves)
 	}
-	if c.served && !allStates { // the leader has all queued jobs, but followers count some of the others
+	if c.served && !allStates && !q.KnowsOfGap() { // the leader has all queued jobs, but followers count some of the others
 		q.IgnoreSilent()
 	}
 	return c, err

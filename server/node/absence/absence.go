@@ -14,6 +14,7 @@ import (
 	"github.com/disqo/disqo/store/jobid"
 	"github.com/disqo/disqo/store/model"
 	"github.com/disqo/disqo/store/nodeset"
+	"github.com/disqo/disqo/store/planted"
 	"github.com/disqo/disqo/store/unit"
 	"github.com/disqo/disqo/store/wire"
 )
@@ -38,6 +39,8 @@ type Node interface {
 	MayFindJobs() bool
 	// PromisedCopies returns how many nodes hold a job with the default copies when it is confirmed.
 	PromisedCopies() int
+	// AskForReceipt sends a peer an empty question, whose answer goes to a round. It reports whether the link has taken it.
+	AskForReceipt(round uint64, to nodeset.Node) bool
 }
 
 // Absence has what a node knows about the absence of its peers. It is safe for concurrent use.
@@ -46,14 +49,16 @@ type Absence struct {
 	clock  clock.Clock
 	waits  *clock.Waits
 	peers  *peers.Peers
+	rounds *round.Table
 	shards *shards.Shards
 
 	excuses      atomic.Pointer[Excuses]
 	inTransition atomic.Bool
 
-	mu     sync.Mutex
-	byNode map[nodeset.ID]*peer
-	own    ownReport
+	mu      sync.Mutex
+	byNode  map[nodeset.ID]*peer
+	own     ownReport
+	notices map[wire.Scarce]*notice
 }
 
 // peer is what this node knows about a member.
@@ -63,6 +68,7 @@ type peer struct {
 	isDown    bool        // its process has ended or was silent for too long, and it has not worked since
 	takenOver bool        // this node has found its jobs since then
 	excused   bool        // all nodes have
+	holds     bool        // see lastReport
 	returns   bool        // it was down, and has just been heard again
 	waitUntil unit.Millis // the end of a transition
 
@@ -71,8 +77,8 @@ type peer struct {
 }
 
 // New returns the Absence of a node.
-func New(n Node, c clock.Clock, w *clock.Waits, p *peers.Peers, ss *shards.Shards) *Absence {
-	return &Absence{node: n, clock: c, waits: w, peers: p, shards: ss, byNode: map[nodeset.ID]*peer{}}
+func New(n Node, c clock.Clock, w *clock.Waits, p *peers.Peers, rounds *round.Table, ss *shards.Shards) *Absence {
+	return &Absence{node: n, clock: c, waits: w, peers: p, rounds: rounds, shards: ss, byNode: map[nodeset.ID]*peer{}, notices: map[wire.Scarce]*notice{}}
 }
 
 // Excuses returns the present excuses. It does not block.
@@ -134,12 +140,16 @@ func (a *Absence) noteDown(p *peer) {
 
 // Receive handles a COVERAGE.
 //
-// Invariant: a report that another node passes on never replaces one that is known here.
+// Invariant: a report that another node passes on is ignored while this node hears from its author.
 func (a *Absence) Receive(from nodeset.ID, payload []byte) error {
 	report, err := wire.DecodeCoverage(payload)
 	if err != nil || a.peers.Sender(report.Node) == nil {
 		return err
 	}
+	if report.Node == from && report.Stopped {
+		a.peers.NoteStopped(from)
+	}
+	number, _ := a.peers.Index.Find(report.Node)
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	switch p := a.peerOf(report.Node); {
@@ -148,6 +158,8 @@ func (a *Absence) Receive(from nodeset.ID, payload []byte) error {
 		a.noteAlive(p)
 	case p.report == nil:
 		p.report = report
+	case !p.returns && !round.Answering(a.peers.View()).Has(number):
+		p.report = merged(p.report, report)
 	}
 	a.review()
 	return nil
@@ -163,6 +175,7 @@ func (a *Absence) Upkeep() {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	a.review()
+	a.addNotices(scarce)
 	a.report(scarce)
 }
 
@@ -170,6 +183,7 @@ func (a *Absence) forgetAll() {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	clear(a.byNode)
+	clear(a.notices)
 	a.own = ownReport{}
 	a.excuses.Store(nil)
 	a.inTransition.Store(false)
@@ -197,19 +211,23 @@ func (a *Absence) review() {
 		}
 		p.takenOver = p.isDown && (p.takenOver || hasFoundAll)
 	}
+	a.forgetFormerMembers(v)
 
-	reports := map[string]*wire.Coverage{}
+	reports := map[string]lastReport{}
 	inTransition := false
 	for number := range v.Members().Each {
 		id := a.peers.Index.ID(number)
 		p := a.byNode[id]
 		wasExcused := p.excused
 		p.excused = p.takenOver && p.report != nil && a.allHaveTakenOver(v, id)
+		held := p.holds
+		p.holds = p.excused && a.reportHolds(v, number, p.report)
+		if p.excused {
+			reports[hex.EncodeToString(id[:])] = lastReport{p.report, p.holds}
+		}
 		switch {
-		case p.excused:
-			reports[hex.EncodeToString(id[:])] = p.report
-		case working.Has(number), p.report == nil:
-		case wasExcused:
+		case p.holds, working.Has(number), p.report == nil:
+		case held, wasExcused && !p.excused:
 			p.waitUntil = now + transitionWait
 			inTransition = true
 		default:
@@ -219,10 +237,9 @@ func (a *Absence) review() {
 	if len(reports) == 0 || v.Minority {
 		a.excuses.Store(nil)
 	} else {
-		a.excuses.Store(&Excuses{reports: reports, promised: a.promised(), deferred: v.Deferred})
+		a.excuses.Store(&Excuses{reports: reports, deferred: v.Deferred})
 	}
 	a.inTransition.Store(inTransition)
-	a.forgetFormerMembers(v)
 }
 
 // works reports whether the process that has made the last report of a peer answers. If the peer has gone back to 0.5, it forgets
@@ -249,6 +266,25 @@ func (a *Absence) allHaveTakenOver(v *model.View, node nodeset.ID) bool {
 		}
 	}
 	return true
+}
+
+// reportHolds reports whether the last report of a node that is down is still true: no holder of its copies has left the cluster, and it
+// cannot have confirmed a job alone.
+func (a *Absence) reportHolds(v *model.View, number nodeset.Node, report *wire.Coverage) bool {
+	hasLeft := func(id nodeset.ID) bool { return a.byNode[id] == nil && id != a.peers.Self.NodeID() }
+	if slices.ContainsFunc(report.Counted, hasLeft) {
+		return false
+	}
+	needsMajority := report.ByMajority || report.Stopped && v.ByMajority
+	if needsMajority || v.Ended.Has(number) || planted.Is(planted.TrustedSilence) {
+		return true
+	}
+	for _, witness := range a.byNode {
+		if !witness.isDown && witness.report != nil && slices.Contains(witness.report.Ended, report.Node) {
+			return true
+		}
+	}
+	return false
 }
 
 // promised returns how many nodes have a confirmed job, unless a report names its queue.

@@ -1,16 +1,18 @@
 // Package absence decides whether a command for the whole cluster can answer as usual although some nodes do not answer. It can if
 // all of this holds:
 //
-//   - The process of each missing node has ended or was silent for the node timeout, and all other nodes have taken its jobs over.
-//   - Fewer nodes are missing than confirm a job.
-//   - No missing node was last known to have a job with so few copies, among those that the command concerns.
+//   - All other nodes have taken over the jobs of each missing node.
+//   - The last report of each missing node still holds: its process is known to have ended, or the majority rule keeps it from working alone.
+//     And the nodes whose copies it has counted are still members.
+//   - By that report, each job that the command concerns has more copies than nodes are missing.
 //
-// Each node reports the facts for this to its peers when they change (COVERAGE), so the decision needs no message. A node of 0.5 reports
-// nothing. It is never excused, and no other node is while it is a member.
+// Each node reports the facts for this to its peers when they change (COVERAGE), so the decision needs no message. A node of 0.6 knows
+// the copies that exist only when it stops. A node of 0.5 reports nothing. It is never excused, and no other node is while it is a member.
 //
 //	excuse.go   the decision; read it first
 //	absence.go  what this node knows about its peers
 //	report.go   what it tells them
+//	notice.go   how they learn of a job with few copies before its producer does
 //	erasures.go deletions that a node has missed
 //
 // The package has one lock. It takes those of the links under it, but never that of a shard.

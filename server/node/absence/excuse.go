@@ -14,8 +14,6 @@ type Concern struct {
 	Queue  []byte                  // those of this queue, or
 	Queues func(queue string) bool // those of the queues that this selects
 	Ended  bool                    // also the finished jobs of these queues
-
-	OnlyStopped bool // a node that has crashed is never excused
 }
 
 // Jobs returns the Concern of a command that looks for some jobs. An id has only the hash of its queue.
@@ -45,9 +43,14 @@ func (c *Concern) includes(s *wire.Scarce) bool {
 // Excuses says which nodes the others stand in for at a moment. A command must get it before it asks any node, because the answers of
 // earlier moments may lack the jobs that were taken over since. It never changes, and nil excuses no node.
 type Excuses struct {
-	reports  map[string]*wire.Coverage // the last ones of these nodes, by their ids
-	promised int                       // see Node.PromisedCopies
-	deferred wire.QueueSet             // see model.View.Deferred
+	reports  map[string]lastReport // by the ids of these nodes
+	deferred wire.QueueSet         // see model.View.Deferred
+}
+
+// lastReport is the last report of a node that is down.
+type lastReport struct {
+	*wire.Coverage
+	holds bool // see Absence.reportHolds
 }
 
 // Nodes returns the ids of the nodes that the others stand in for, in order.
@@ -66,13 +69,10 @@ func (e *Excuses) Cover(missing []string, c Concern) bool {
 	if e == nil || e.awaitsLeader(&c) {
 		return false
 	}
+	absent := max(len(missing), len(e.reports)) // a node that was replaced since then has not answered either
 	for _, id := range missing {
-		report := e.reports[id]
-		if report == nil || c.OnlyStopped && !report.Stopped {
-			return false
-		}
-		hasSaidAll := report.Stopped && len(missing) == 1 // its last report names each queue with a job that no other node has
-		if len(missing) >= e.promised && !hasSaidAll || mayHaveAllCopies(report, len(missing), &c) {
+		report, isDown := e.reports[id]
+		if !isDown || report.mayHaveAllCopies(absent, &c) {
 			return false
 		}
 	}
@@ -84,10 +84,30 @@ func (e *Excuses) awaitsLeader(c *Concern) bool {
 	return e.deferred != "" && (c.Queues != nil || c.Queue != nil && e.deferred.Has(c.Queue))
 }
 
-// mayHaveAllCopies reports whether a node had a job that a command concerns, and whose copies may all be at so many missing nodes.
-func mayHaveAllCopies(report *wire.Coverage, missing int, c *Concern) bool {
-	if c.isEmpty() || planted.Is(planted.ForgottenOnlyCopy) {
+// KnowOfGap reports whether a missing node has said that it has a job which a command concerns, and which the others may lack.
+func (e *Excuses) KnowOfGap(missing []string, c Concern) bool {
+	return e != nil && slices.ContainsFunc(missing, func(id string) bool {
+		report, isDown := e.reports[id]
+		return isDown && report.names(len(missing), &c)
+	})
+}
+
+// mayHaveAllCopies reports whether the node may have a job that a command concerns, and whose copies are all at so many missing nodes.
+func (r lastReport) mayHaveAllCopies(missing int, c *Concern) bool {
+	copies := int(r.Copies)
+	if r.Stopped { // it has named each queue with a job that no other node has
+		copies = max(copies, 2)
+	}
+	switch {
+	case missing >= copies:
+		return true
+	case c.isEmpty(), planted.Is(planted.ForgottenOnlyCopy):
 		return false
 	}
-	return report.Omitted || slices.ContainsFunc(report.Scarce, func(s wire.Scarce) bool { return int(s.Copies) <= missing && c.includes(&s) })
+	return !r.holds || r.Omitted || r.names(missing, c)
+}
+
+// names reports whether the node has named a queue that a command concerns, for a job with at most so many copies.
+func (r lastReport) names(copies int, c *Concern) bool {
+	return slices.ContainsFunc(r.Scarce, func(s wire.Scarce) bool { return int(s.Copies) <= copies && c.includes(&s) })
 }

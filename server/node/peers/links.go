@@ -93,6 +93,7 @@ func (p *Peers) NoteLink(id nodeset.ID, startID uint64) {
 			m.mayHaveRestarted = true
 		}
 		m.away = true
+		m.stopped = false
 		m.heardID = startID
 		m.heardAt = p.clock.Now()
 		p.relinked = append(p.relinked, m.number)

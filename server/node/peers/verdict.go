@@ -30,6 +30,7 @@ type standing struct {
 	missed    atomic.Int32
 	ending    bool   // its last status said that it stops
 	endingID  uint64 // the StartID of the process that has said so
+	stopped   bool   // its last process has handed its jobs over, and does no more work
 
 	contact  wire.Contact
 	stale    bool // see verdict.Evidence.IsStale
@@ -75,6 +76,9 @@ func (p *Peers) judgePeers(now unit.Millis, members []*member) {
 		if m.link.Up && m.link.Boot != m.endingID {
 			m.ending = false // the status of its next process may never arrive
 		}
+		if m.link.Up && m.link.Boot != m.heardID {
+			m.stopped = false
+		}
 		m.suspect = now-max(m.link.Pong, m.timeoutFrom) > timeout
 		e := p.evidenceOf(now, timeout, m)
 		contact := e.Contact()
@@ -117,8 +121,9 @@ func (p *Peers) noteOwnStall(now, timeout unit.Millis) {
 
 func (p *Peers) evidenceOf(now, timeout unit.Millis, m *member) verdict.Evidence {
 	displaced := m.Replaced && !m.link.Up // another process has its address
+	stopped := m.stopped && !m.link.Up
 	m.refusedAt = cmp.Or(m.refusedAt, now)
-	if !m.link.Refused && !displaced {
+	if !m.link.Refused && !displaced && !stopped {
 		m.refusedAt = 0
 	}
 	e := verdict.Evidence{
@@ -128,7 +133,7 @@ func (p *Peers) evidenceOf(now, timeout unit.Millis, m *member) verdict.Evidence
 	}
 	if p.majority.required { // a peer works for as long as its links give it a majority, whatever gossip or a firewall says
 		e.Timeout = max(timeout, verdict.AbsentAfter)
-		if now-max(e.PongAt, e.TimeoutFrom) < verdict.AbsentAfter {
+		if now-max(e.PongAt, e.TimeoutFrom) < verdict.AbsentAfter && !stopped {
 			e.RefusedAt = 0
 		}
 	}
@@ -262,4 +267,20 @@ func (p *Peers) NoteEnding(id nodeset.ID, ending bool) {
 		m.ending = ending
 		m.endingID = cmp.Or(m.heardID, m.link.Boot)
 	}
+}
+
+// NoteStopped is called when a peer has made its last report. It is gone as soon as its link ends, also under the majority rule.
+func (p *Peers) NoteStopped(id nodeset.ID) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if m := p.members[id]; m != nil {
+		m.stopped = true
+	}
+}
+
+// hasEnded reports whether this node was in touch with a peer until its process ended, and would have noticed a new process.
+func (m *member) hasEnded() bool {
+	closedAt := m.link.ClosedAt
+	inTouch := closedAt != 0 && closedAt-m.link.Pong < verdict.AbsentAfter
+	return inTouch && m.heardAt <= closedAt && unit.Millis(m.gossipAt.Load()) < closedAt+verdict.QuietAfter
 }

@@ -138,6 +138,7 @@ func (d *Draft) addLink(now unit.Millis, m *member) {
 		m.heardID = cmp.Or(m.heardID, link.Boot)
 	}
 	v.Known = v.Known.With(m.number)
+	addIf(&v.Ended, m.hasEnded())
 	addIf(&v.Lost, m.lost)
 	addIf(&v.Replaced, m.Replaced)
 	addIf(&v.Restarted, link.Up && m.heardID != link.Boot)

@@ -83,6 +83,12 @@ func (qs *Queries) answerQuery(from nodeset.Node, question *wire.Survey) *wire.S
 	return answer
 }
 
+// Rejoins reports whether this node is back from a freeze or a partition with jobs of a queue that no node may count yet.
+func (qs *Queries) Rejoins(name []byte) (rejoins bool) {
+	qs.shards.ReadQueue(name, func(s *store.Shard) { rejoins = s.Rejoins(qs.clock.Now(), name) })
+	return rejoins
+}
+
 // ShareOf returns what this node has of a queue.
 func (qs *Queries) ShareOf(name []byte) (share wire.Share) {
 	qs.shards.ReadSettled(qs.shards.ByQueue(name), func(s *store.Shard) { share = s.Share(qs.clock.Now(), name) })

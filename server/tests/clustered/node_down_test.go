@@ -22,6 +22,19 @@ func productionCluster(t *testing.T, n int, directives ...string) *testCluster {
 	return cluster(t, n, append([]string{"--profile", "production"}, directives...)...)
 }
 
+// settledCluster starts such a cluster with or without the majority rule, and waits until it may lose a node.
+func settledCluster(t *testing.T, n int, byMajority bool) *testCluster {
+	t.Helper()
+	s := productionCluster(t, n, "--cluster-require-majority", map[bool]string{false: "no", true: "yes"}[byMajority])
+	s.awaitCanStop()
+	return s
+}
+
+func (s *testCluster) awaitCanStop() {
+	s.t.Helper()
+	s.eventually("a node may stop", func() bool { return s.c[0].Do("CLUSTER", "CANSTOP") == "+OK\r\n" })
+}
+
 // requireIncomplete checks that some commands name a node that has not answered.
 func (s *testCluster) requireIncomplete(at, missing int, commands ...string) {
 	s.t.Helper()
@@ -42,7 +55,7 @@ func TestCommandsAnswerAsUsualWhileANodeIsDown(t *testing.T) {
 	t.Parallel()
 	for _, end := range []string{"stopped", "killed", "silent"} {
 		servertest.RunVirtual(t, end, func(t *testing.T) {
-			s := productionCluster(t, 5)
+			s := settledCluster(t, 5, end == "silent")
 			ids := s.addAtEach("mail")
 			dead := s.c[0].Job("mail", "dead")
 			s.c[0].Expect("1", "BURY "+dead)
@@ -146,8 +159,7 @@ func TestOnlyCopyAtAMissingNodeIsAnError(t *testing.T) {
 // Under the majority rule, three of five nodes confirm each job.
 func TestTwoOfFiveMayBeDownUnderTheMajorityRule(t *testing.T) {
 	servertest.Virtual(t, func(t *testing.T) {
-		s := productionCluster(t, 5, "--cluster-require-majority", "yes")
-		s.eventually("all nodes vote", func() bool { return s.c[0].Do("CLUSTER", "CANSTOP") == "+OK\r\n" })
+		s := settledCluster(t, 5, true)
 		s.addAtEach("mail")
 		s.c[4].Job("pairs", "a", "REPLICATE", "2")
 		time.Sleep(settleTime)

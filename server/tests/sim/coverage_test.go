@@ -22,7 +22,7 @@ var leastMade = map[int][]string{
 		"silent consumer", "starved", "statistics", "transaction", "turns",
 	},
 	100: {
-		fairShareCheck, jobDefaultsCheck, nodeDownCheck, progressCheck, silentNodeCheck,
+		exportCheck, fairShareCheck, jobDefaultsCheck, lengthCheck, needlessCheck, nodeDownCheck, progressCheck, silentNodeCheck,
 		"answered", "body", "burst", "database", "dead", "defaults", "died", "disagree", "each run", "held", "hidden", "leader stays",
 		"lease survives", "memory", "merge", "old queue", "one leader", "one queue", "pause", "popped", "promise", "purged", "quota",
 		"replaced", "slots", "stale token, delivering node", "still there", "stuck", "timeout", "tries", "unscheduled", "waits", "zone loss",

@@ -62,10 +62,11 @@ func (n *faultInjector) allConnected() bool {
 }
 
 const (
-	stopTimeout    = 10 * second // a process that stops hands its jobs over for this long at most
-	stopPollTime   = 20          // milliseconds between two checks whether all jobs are handed over
-	resignPollTime = 2           // the same for the lead
-	disconnectTime = 50          // milliseconds until its clients have disconnected
+	stopTimeout     = 10 * second // a process that stops hands its jobs over for this long at most
+	stopPollTime    = 20          // milliseconds between two checks whether all jobs are handed over
+	resignPollTime  = 2           // the same for the lead
+	lastAnswersTime = 100         // from its last report to its end
+	disconnectTime  = 50          // milliseconds until its clients have disconnected
 )
 
 // stop ends a process in good order, as SIGTERM does, and calls again after some time.
@@ -109,7 +110,11 @@ func (n *faultInjector) handOver(p *proc, until, down unit.Millis, again func())
 		if !p.logged {
 			s.noteStranded(p, s.now >= until)
 		}
-		n.closeNode(p, down, again)
+		if s.wholeBrokers { // their commands depend on its last report
+			p.in(lastAnswersTime, func() { n.closeNode(p, down, again) })
+		} else {
+			n.closeNode(p, down, again)
+		}
 	}
 	var retire func()
 	retire = func() {

@@ -91,6 +91,8 @@
 //	model_losses.go   the check that those commands lose no job
 //	production.go     a stricter comparison, with profile production
 //	production_probes.go the job defaults of that profile, and the replies while a node is silent
+//	answers.go       compares exports and counts with the confirmed jobs
+//	answers_faults.go the faults and changes meanwhile
 //	settings.go      queue defaults, quotas, limited users and databases during the faults
 //	tenants.go       exact counts by state, quotas and results while a node is gone, and afterwards
 //	operator.go      replaces, adds, drains and forgets nodes, and trusts only CLUSTER CANSTOP

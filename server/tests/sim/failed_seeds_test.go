@@ -19,6 +19,10 @@ type failedGroup struct {
 
 // failedSeeds has the seeds that have failed in a build without the tag invariants.
 var failedSeeds = []failedGroup{
+	{"a missing node's report counted copies at a replaced one", onlyPart((*sim).checkAnswers), []uint64{55, 874}},
+	{"QLEN missed the jobs that a node located after a partition", onlyPart((*sim).checkAnswers), []uint64{
+		112, 170, 246, 264, 289, 330, 387, 409, 655, 856, 882, 965, 968, 1208, 1304, 1306,
+	}},
 	{"an adopted delay lost its place in a handover", onlyPart((*sim).compareTubes), []uint64{81108}},
 	{"a thawed owner did not object to an adoption", onlyPart((*sim).operate), []uint64{1798808000000202}},
 	{"a kept result was sent over a dead link", onlyPart((*sim).operate), []uint64{1798808000000489}},

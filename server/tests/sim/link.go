@@ -25,6 +25,9 @@ func (l *link) dial(after unit.Millis) {
 				l.refused = true
 				l.links.options.Changed()
 			}
+			if s.net.isCut(l.from, l.to) {
+				l.closedAt = 0
+			}
 			l.failedDials++
 			l.dial(took + min(second, unit.Millis(50)<<min(l.failedDials, 5)) + unit.Millis(s.rng.Int64N(50)))
 			return
@@ -40,6 +43,7 @@ func (l *link) dial(after unit.Millis) {
 			l.up = true
 			l.failedDials = 0
 			l.refused = false
+			l.closedAt = 0
 			s.net.sessions++
 			l.session = s.net.sessions
 			l.toBoot = l.to.boot

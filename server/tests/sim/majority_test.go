@@ -54,6 +54,7 @@ func TestWaitingConsumerGetsNoJobWithoutAMajority(t *testing.T) {
 	p := without(s.procs, s.leaderOf(s.procs[0]))[0]
 	c := p.connect()
 	c.send("ADDJOB due body 0 REPLICATE 1 DELAY 3")
+	require.True(t, s.waitUntil(second, func() bool { return len(c.replies) == 1 }))
 	c.send("GETJOB FROM due")
 	s.net.separate([]*proc{p}, without(s.procs, p))
 	require.True(t, s.waitUntil(minute, func() bool { return len(c.replies) == 2 }))

@@ -92,9 +92,14 @@ func (n *network) silentSince(from, to *proc) unit.Millis {
 
 // refuses reports whether the machine of a node tells another one that no process listens.
 func (n *network) refuses(from, to *proc) bool {
-	_, there := n.cuts[[2]int{from.num, to.num}]
-	_, back := n.cuts[[2]int{to.num, from.num}]
-	return !to.alive && n.ended[to.num] == to.boot && !there && !back
+	return !to.alive && n.ended[to.num] == to.boot && !n.isCut(from, to)
+}
+
+// isCut reports whether nothing passes between two machines in at least one direction.
+func (n *network) isCut(a, b *proc) bool {
+	_, there := n.cuts[[2]int{a.num, b.num}]
+	_, back := n.cuts[[2]int{b.num, a.num}]
+	return there || back
 }
 
 // cut stops the messages from one node to another. TCP repeats them, and the nodes close the link after nodeTimeout.
@@ -146,6 +151,9 @@ func (n *network) linksBetween(a, b int) (list []*link) {
 func (n *network) resetLinks(p *proc) {
 	n.ended[p.num] = p.boot
 	for _, l := range p.links.order {
+		if back := l.to.links.to(p.id); back != nil && back.up && !n.isCut(p, l.to) {
+			back.closedAt = l.to.clock()
+		}
 		l.drop()
 	}
 	n.dropLinksTo(p)
@@ -263,6 +271,7 @@ type link struct {
 	toBoot       int    // which process of the peer has accepted it
 	up           bool
 	refused      bool                // an attempt to connect was refused since the last connection
+	closedAt     unit.Millis         // see replication.LinkState
 	removed      bool                // the peer has left the cluster
 	failedDials  uint                // since the last connection
 	dials        int                 // number of the last attempt to connect
@@ -346,7 +355,7 @@ func (ls *links) State(id nodeset.ID) (st replication.LinkState) {
 	if l == nil {
 		return st
 	}
-	st = replication.LinkState{Up: l.up, Pong: l.pong, Refused: l.refused}
+	st = replication.LinkState{Up: l.up, Pong: l.pong, Refused: l.refused, ClosedAt: l.closedAt}
 	if l.up {
 		st.Session = l.session
 		st.Kinds = uint8(wire.LastKind)

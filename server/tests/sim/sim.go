@@ -188,6 +188,9 @@ func (s *sim) run() {
 	case latestCheck, predecessorCheck:
 		s.probeReplace()
 		return
+	case exportCheck, lengthCheck, needlessCheck:
+		s.checkAnswers()
+		return
 	case countsCheck:
 		s.probeTenant()
 		return

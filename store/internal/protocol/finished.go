@@ -137,7 +137,7 @@ func (s *Shard) spreadFinished(now unit.Millis, f *finished.Job, r *KeyRound, fx
 	case holders.In(f.Holders):
 		to = to.And(r.Empty)
 	default:
-		f.Holders = holders
+		s.Table.SetResultHolders(f, holders)
 		if !r.Unlogged {
 			s.Table.JournalFinished(f, table.WithoutBody, fx)
 		}
@@ -173,7 +173,7 @@ func (s *Shard) ReceiveFinished(now unit.Millis, m *wire.Finished, fx *model.Eff
 	if !s.Table.MergeEnd(now, &m.ID, &m.End, fx) {
 		s.Table.JournalFinished(s.Table.AddFinished(m, finished.KeptUntil(now, &m.End, 0)), table.WithBody, fx)
 	} else if f := s.Table.Finished().Find(&m.ID); !f.Holders.In(m.Holders) || !m.Holders.In(f.Holders) {
-		f.Holders = m.Holders
+		s.Table.SetResultHolders(f, m.Holders)
 		s.Table.JournalFinished(f, table.WithoutBody, fx)
 	}
 }

@@ -119,7 +119,7 @@ func (s *Shard) addCopy(now unit.Millis, m *wire.Copy, holders nodeset.Set, from
 	h, j := s.Table.NewCopy(now, q.Num(), m, stateOfCopy(m))
 	s.Table.SetDefaultRepl(h, job.DefaultRepl)
 	if wanted := s.Table.WantedRepl(h); wanted > j.Repl() { // the sender did not know yet that the cluster has grown
-		s.Table.SetRepl(h, wanted) // its queue does not count it yet
+		s.Table.SetRepl(h, wanted)
 		s.Repair.checkSoon()
 	}
 	s.Queues.SetHolders(h, holders)

@@ -50,7 +50,7 @@ func TestLeaderKeepsItsCopyOfAnElement(t *testing.T) {
 	id, _ := m.Nodes[0].Add(sp)
 	m.Pass(10)
 	for _, n := range m.Nodes {
-		n.S.Queues.SetRepl(n.S.Table.Handle(&id), 2)
+		n.S.Table.SetRepl(n.S.Table.Handle(&id), 2)
 	}
 	m.Lead(1)
 	n := m.Nodes[2]

@@ -390,7 +390,7 @@ func TestSurplusCopyFreesNoSlot(t *testing.T) {
 	m.Nodes[1].Add(m.Spec("q", "second", 3, 3, 300))
 	m.Run(1000)
 	for _, n := range m.Nodes {
-		n.S.Queues.SetRepl(n.S.Table.Handle(&id), 2)
+		n.S.Table.SetRepl(n.S.Table.Handle(&id), 2)
 	}
 	n := m.Nodes[2]
 	n.Apply(func(s *protocol.Shard) {

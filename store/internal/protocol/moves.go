@@ -107,6 +107,7 @@ func relocate(now unit.Millis, from, to *Shard, h jobid.Handle, q *queues.Queue,
 	if to.Table.Observer() != nil {
 		to.Table.Observer().Moves(job.ID, to.Table.JobView(newH))
 	}
+	to.Queues.ExpectCopies(newH, int(from.Table.Counted(h).Copies))
 	c := to.Table.Copies(newH)
 	if a := from.adders[h]; a != nil && c != nil { // its producer waits for the new copies now
 		delete(from.adders, h)

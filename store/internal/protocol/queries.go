@@ -20,7 +20,7 @@ const pageBytes = 256 << 10
 func (s *Shard) Share(now unit.Millis, name []byte) wire.Share {
 	share := s.Queues.ShareOf(now, name)
 	if q := s.Queues.Lookup(name); q != nil && !share.Moving {
-		share.Moving = s.Takeover.concerns(q)
+		share.Moving = s.Rejoins(now, name) || s.Takeover.concerns(q)
 	}
 	return share
 }

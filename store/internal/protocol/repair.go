@@ -195,7 +195,10 @@ func (r *Repair) endCheck(now unit.Millis) {
 func (r *Repair) visit(now unit.Millis, h jobid.Handle, fx *model.Effects) (sent int64) {
 	s := r.shard
 	if wanted := s.Table.WantedRepl(h); wanted > s.Table.Slot(h).Repl() {
-		s.Queues.SetRepl(h, wanted)
+		s.Table.SetRepl(h, wanted)
+	}
+	if !s.awaited(h) {
+		s.Queues.ExpectCopies(h, 0) // the members may have changed
 	}
 	if r.passesOver(h, fx) {
 		return 0

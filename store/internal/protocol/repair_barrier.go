@@ -43,12 +43,12 @@ func (r *Repair) noteDropped(from nodeset.Node, id *jobid.ID) {
 	}
 }
 
-// unverified returns the nodes that are back, but whose copies cannot be trusted yet.
-func (r *Repair) unverified() nodeset.Set { return r.barrier.unanswered }
+// Unverified returns the nodes that are back, but whose copies cannot be trusted yet.
+func (r *Repair) Unverified() nodeset.Set { return r.barrier.unanswered }
 
 // IsVerifying reports whether the shard has yet to find out which copies some peers hold.
 func (r *Repair) IsVerifying(peers nodeset.Set) bool {
-	return r.phase == repairAsking || r.found.unasked || !r.unverified().And(peers).Empty()
+	return r.phase == repairAsking || r.found.unasked || !r.Unverified().And(peers).Empty()
 }
 
 // willAsk reports whether the present round has yet to ask a node about a job.

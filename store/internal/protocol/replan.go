@@ -42,6 +42,7 @@ func (s *Shard) lowerSync(h jobid.Handle) bool {
 		return false
 	}
 	c.RequireCopies(sync)
+	s.Queues.ExpectCopies(h, int(sync))
 	if s.Table.Observer() != nil {
 		s.Table.Observer().LowersSync(*s.Table.Slot(h).ID(), c.Sync())
 	}
@@ -90,6 +91,7 @@ func (s *Shard) withdrawUnlessKept(now unit.Millis, h jobid.Handle, adder model.
 	}
 	c.Mark(table.FlagUnattended)
 	c.RequireCopies(1)
+	s.Queues.ExpectCopies(h, 0)
 	if !c.Is(table.FlagExternal) {
 		s.checkCopies(now, h, fx)
 	}

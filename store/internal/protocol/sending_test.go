@@ -133,7 +133,7 @@ func TestRepairSendsTheBodyOnceIfItsAnswerFindsNoSpace(t *testing.T) {
 	n := m.Nodes[0]
 	m.Fail(1)
 	id, _ := n.Add(m.Spec("q", "b", 1, 1, 300))
-	n.S.Queues.SetRepl(n.S.Table.Handle(&id), 2)
+	n.S.Table.SetRepl(n.S.Table.Handle(&id), 2)
 	n.Full = true
 	m.Connect(1)
 	m.Run(5000)

@@ -35,7 +35,7 @@ type Shortfall struct {
 
 // CountMissing counts the jobs that lack copies.
 func (s *Shard) CountMissing(f *Shortfall, cursor *model.Cursor) {
-	trusted := f.Alive.Minus(f.Doubtful.And(s.Repair.unverified())).With(nodeset.Self)
+	trusted := f.Alive.Minus(f.Doubtful.And(s.Repair.Unverified())).With(nodeset.Self)
 	for h := range s.Table.Walk(cursor) {
 		if s.countsAsMissing(h, trusted, f) && !planted.Is(planted.BlindCheck) {
 			f.Jobs++

@@ -28,6 +28,12 @@ func (s *Shard) Thaw(now, maxRetry unit.Millis) {
 	s.Table.RejoinUntil(now + rejoinTime)
 }
 
+// Rejoins reports whether Thaw has taken jobs out of a plain queue, and this node does not know yet whether another one has them.
+func (s *Shard) Rejoins(now unit.Millis, name []byte) bool {
+	q := s.Queues.Lookup(name)
+	return q != nil && s.locating.thawed && q.IsLocating() && !q.Limited() && !s.Queues.IsList(now, name)
+}
+
 func (s *Shard) thawJob(now unit.Millis, h jobid.Handle) {
 	j := s.Table.Slot(h)
 	c := s.Table.Copies(h)

@@ -265,7 +265,7 @@ func TestSurplusKeepsTheOnlyCopyOfAZone(t *testing.T) {
 	ids := m.AddMany(20, 3, 300)
 	for _, id := range ids {
 		for _, n := range m.Nodes {
-			n.S.Queues.SetRepl(n.S.Table.Handle(&id), 2)
+			n.S.Table.SetRepl(n.S.Table.Handle(&id), 2)
 		}
 		n := m.Nodes[1]
 		n.Apply(func(s *protocol.Shard) {
@@ -316,7 +316,7 @@ func TestStoppingNodeTrimsNoCopies(t *testing.T) {
 		id, _ := n.Add(m.Spec("q", "b", 3, 3, 300))
 		m.Pass(5)
 		for _, holder := range m.Nodes {
-			holder.S.Queues.SetRepl(holder.S.Table.Handle(&id), 2)
+			holder.S.Table.SetRepl(holder.S.Table.Handle(&id), 2)
 		}
 		if stops {
 			n.S.Table.View().Departure = model.Leaves

@@ -35,6 +35,9 @@ func (s *Registry) count(h jobid.Handle, j *table.Slot, n int) {
 		k := j.State().Class()
 		s.counts.Jobs[k] += n
 		s.queues[j.Queue()].counts.Jobs[k] += n
+	case table.StateLocating:
+		s.queues[j.Queue()].locating += int32(n)
+		fallthrough
 	default:
 		if c := s.table.Copies(h); c != nil {
 			s.countStandby(h, j, c, n)

@@ -7,7 +7,7 @@ import (
 	"github.com/disqo/disqo/store/nodeset"
 )
 
-// The holders of a job change in this layer, because they decide whether its queue counts it when it is dead.
+// The holders of a job change in this layer, because they decide whether its queue counts it as dead or scarce.
 
 // SetHolders sets the nodes that may hold a job, and reports whether they have changed. New ones are pending while this
 // node waits for answers: as long as it makes copies, and after the acknowledgement.
@@ -48,6 +48,7 @@ func (s *Registry) SetPending(h jobid.Handle, to nodeset.Set) {
 func (s *Registry) setNodes(h jobid.Handle, c *table.Copies, holders, pending nodeset.Set) {
 	s.table.StoreHolders(h, c, holders, pending)
 	s.recountDead(h)
+	s.recountCopies(h)
 }
 
 // Confirm notes that a holder of a job has answered, so it is no longer pending.

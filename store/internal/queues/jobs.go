@@ -55,7 +55,7 @@ func (s *Registry) InsertJob(h jobid.Handle, j *table.Slot, q *Queue) {
 	q.refs++
 	s.touched.touch(q.num)
 	s.countKind(q, h, j, 1)
-	s.countScarce(q, j, 1)
+	s.startCounting(h, j)
 	if !q.list.unshared {
 		q.list.unshared = !s.UsedAsList(q) || !s.Follows(s.table.View().Leader) || !s.table.Holders(h).Has(s.table.View().Leader)
 	}
@@ -87,7 +87,7 @@ func (s *Registry) RemoveJob(h jobid.Handle, fx *model.Effects) {
 		s.leaveAgenda(h)
 	}
 	s.countKind(q, h, j, -1)
-	s.countScarce(q, j, -1)
+	s.stopCounting(h, j)
 	s.table.Unregister(h, j)
 	q.refs--
 	if q.refs == 0 && (q.list.expiry != nil || q.list.phase != 0) {
@@ -201,6 +201,7 @@ func (s *Registry) ToAcked(h jobid.Handle, j *table.Slot, successor jobid.ID, fx
 		s.DropStanding(h) // its attributes say where it is in its line
 	}
 	s.queues[j.Queue()].bytes -= int64(j.BodyLen())
+	s.stopCounting(h, j)
 	s.Reschedule(h, func() { s.table.BecomeAcked(h, j, &successor) })
 	if logged {
 		s.table.JournalJob(h, fx)

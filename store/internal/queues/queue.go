@@ -111,6 +111,7 @@ type Queue struct {
 	leftAt        unit.Millis  // when a job last left it for no consumer here, while it was no list
 	counts        model.Counts // of Jobs only some classes, see countsOf
 	database      int
+	locating      int32 // jobs in StateLocating
 	inherited     model.Inherited
 	supplied      uint64  // jobs that other nodes gave or refused
 	supply        *supply // jobs from other nodes; nil until this queue needs some

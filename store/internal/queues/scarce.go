@@ -1,58 +1,119 @@
 package queues
 
 import (
+	"iter"
+
 	"github.com/disqo/disqo/store/internal/table"
 	"github.com/disqo/disqo/store/jobid"
 	"github.com/disqo/disqo/store/model"
+	"github.com/disqo/disqo/store/planted"
 	"github.com/disqo/disqo/store/wire"
 )
 
-// A job is *scarce* if its REPLICATE is at most model.ScarceCopies. The other nodes must know the queues of such jobs, because these may
-// be missing from their answers while this node is down.
+// A job is *scarce* if at most model.ScarceCopies members are known to hold it, whatever its REPLICATE says. The other nodes must know the
+// queues of such jobs, because these may be missing from their answers while this node is down.
 
-// scarceCounts has the number of jobs for each REPLICATE, from 1 on.
+// ample stands for any number of copies that is not scarce.
+const ample = model.ScarceCopies + 1
+
+// scarceCounts has the number of jobs with each number of copies, from 1 on.
 type scarceCounts [model.ScarceCopies]int32
 
-// fewest returns the lowest REPLICATE that a job has, or model.ScarceCopies+1.
-func (c *scarceCounts) fewest() int {
-	for i, jobs := range c {
-		if jobs > 0 {
-			return i + 1
-		}
+// startCounting adds a new job to the counts.
+func (s *Registry) startCounting(h jobid.Handle, j *table.Slot) {
+	if c := s.table.Copies(h); c != nil && c.Is(table.FlagSpreading) {
+		s.ExpectCopies(h, int(c.Sync()))
+	} else {
+		s.countAs(j, s.table.Counted(h), table.CopyCount{Copies: s.existingCopies(h, j)})
 	}
-	return len(c) + 1
 }
 
-// countScarce adds n to the counts that include a job.
-func (s *Registry) countScarce(q *Queue, j *table.Slot, n int32) {
-	if i := uint(j.Repl()) - 1; i < model.ScarceCopies {
-		q.scarce[i] += n
+// ExpectCopies counts a job with at least n copies, until it has had so many. That is right while no client can miss the job: it is not
+// confirmed yet, or the other nodes have it in the list from which it was moved. With 0, only the copies that exist count.
+func (s *Registry) ExpectCopies(h jobid.Handle, n int) {
+	j := s.table.Slot(h)
+	expected := uint8(min(n, ample))
+	existing := s.existingCopies(h, j)
+	s.countAs(j, s.table.Counted(h), table.CopyCount{Copies: max(existing, expected), Expected: existing < expected})
+}
+
+// recountCopies is called when the holders of a job have changed.
+func (s *Registry) recountCopies(h jobid.Handle) {
+	switch counted := s.table.Counted(h); {
+	case counted.Expected:
+		s.ExpectCopies(h, int(counted.Copies))
+	case counted.Copies > 0:
+		s.ExpectCopies(h, 0)
+	}
+}
+
+// stopCounting takes a job out of the counts, because it has ended.
+func (s *Registry) stopCounting(h jobid.Handle, j *table.Slot) {
+	s.countAs(j, s.table.Counted(h), table.CopyCount{})
+}
+
+// existingCopies returns how many members are known to hold a job, up to ample. It returns 0 if the job is acknowledged.
+func (s *Registry) existingCopies(h jobid.Handle, j *table.Slot) uint8 {
+	switch {
+	case j.State() == table.StateAcked:
+		return 0
+	case j.Retry() == 0, s.table.Copies(h) == nil:
+		return 1
+	case planted.Is(planted.WantedCopies):
+		return uint8(min(j.Repl(), ample))
+	}
+	copies := s.table.Confirmed(h).And(s.table.View().Members()).Len()
+	if copies == 0 || !s.table.IsExternal(h) {
+		copies++
+	}
+	return uint8(min(copies, ample))
+}
+
+func (s *Registry) countAs(j *table.Slot, counted *table.CopyCount, to table.CopyCount) {
+	s.countScarce(j, counted.Copies, -1)
+	*counted = to
+	s.countScarce(j, to.Copies, 1)
+}
+
+func (s *Registry) countScarce(j *table.Slot, copies uint8, n int32) {
+	if i := copies - 1; i < model.ScarceCopies {
+		s.queues[j.Queue()].scarce[i] += n
 		s.scarce[i] += n
 	}
 }
 
-// SetRepl changes how many nodes should hold a job. It writes no record.
-func (s *Registry) SetRepl(h jobid.Handle, repl uint16) {
-	j := s.table.Slot(h)
-	q := s.queues[j.Queue()]
-	s.countScarce(q, j, -1)
-	s.table.SetRepl(h, repl)
-	s.countScarce(q, j, 1)
-}
-
-// Scarce calls yield with the queues that have jobs with fewer than so many copies, until that returns false. Of finished jobs, it knows
-// only those with one copy.
-func (s *Registry) Scarce(below int, yield func(wire.Scarce) bool) {
-	if s.scarce.fewest() < below {
-		for _, q := range s.queues {
-			if q != nil && q.scarce.fewest() < below && !yield(wire.Scarce{Queue: q.name, Copies: uint8(q.scarce.fewest())}) {
+// Scarce calls yield with the queues that have jobs with fewer than so many copies, until that returns false. It assumes that each job has
+// lost a number of doubtful copies.
+func (s *Registry) Scarce(below, doubtful int, yield func(wire.Scarce) bool) {
+	for counted := 1; counted <= ample; counted++ {
+		copies := uint8(max(1, counted-doubtful))
+		if int(copies) >= below {
+			return
+		}
+		for name := range s.queuesWith(counted) {
+			if !yield(wire.Scarce{Queue: name, Copies: copies}) {
+				return
+			}
+		}
+		for name := range s.table.QueuesOfResults(counted) {
+			if !yield(wire.Scarce{Queue: name, Copies: copies, Ended: true}) {
 				return
 			}
 		}
 	}
-	for name := range s.table.QueuesOfSingleResults {
-		if !yield(wire.Scarce{Queue: name, Copies: 1, Ended: true}) {
+}
+
+// queuesWith returns the queues that have jobs with so many copies. For ample, it returns all that have jobs.
+func (s *Registry) queuesWith(copies int) iter.Seq[string] {
+	includes := func(counts *scarceCounts) bool { return copies == ample || counts[copies-1] > 0 }
+	return func(yield func(string) bool) {
+		if !includes(&s.scarce) {
 			return
+		}
+		for _, q := range s.queues {
+			if q != nil && q.refs > 0 && includes(&q.scarce) && !yield(q.name) {
+				return
+			}
 		}
 	}
 }

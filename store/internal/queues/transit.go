@@ -51,6 +51,9 @@ func (s *Registry) ShareOf(now unit.Millis, name []byte) wire.Share {
 	return share
 }
 
+// IsLocating reports whether the queue has jobs that return to it unless another node has taken them over.
+func (q *Queue) IsLocating() bool { return q.locating > 0 && q.pause&model.PauseIn == 0 }
+
 // BeginPassing notes that the queued jobs wait to be handed over to the leader. It returns false if they already do.
 func (q *Queue) BeginPassing() (isNew bool) {
 	isNew = !q.list.misplaced

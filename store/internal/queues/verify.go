@@ -58,6 +58,7 @@ type recount struct {
 	refs, bytes, popped, heldBack []int // by queue
 	classes                       [][model.NumJobClasses]int
 	leased, deadHere, served      []int             // by queue
+	locating                      []int32           // by queue
 	inherited                     []model.Inherited // by queue
 	scarce                        []scarceCounts    // by queue
 	resting                       int
@@ -84,6 +85,7 @@ func (s *Registry) VerifyStructure(now unit.Millis, other int64) error {
 	}
 	n := len(s.queues)
 	sum := &recount{refs: make([]int, n), classes: make([][model.NumJobClasses]int, n), leased: make([]int, n), deadHere: make([]int, n), Recount: ofTable}
+	sum.locating = make([]int32, n)
 	sum.inherited = make([]model.Inherited, n)
 	sum.served = make([]int, n)
 	sum.scarce = make([]scarceCounts, n)
@@ -138,8 +140,11 @@ func (s *Registry) recountJob(h jobid.Handle, sum *recount) {
 	if j.LeaderServes() {
 		sum.served[j.Queue()]++
 	}
-	if repl := int(j.Repl()); repl >= 1 && repl <= model.ScarceCopies {
-		sum.scarce[j.Queue()][repl-1]++
+	if copies := s.table.Counted(h).Copies; copies >= 1 && copies <= model.ScarceCopies {
+		sum.scarce[j.Queue()][copies-1]++
+	}
+	if j.State() == table.StateLocating {
+		sum.locating[j.Queue()]++
 	}
 	sum.classes[j.Queue()][class]++
 	if s.table.IsHeldBack(h, j) {

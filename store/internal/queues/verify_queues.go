@@ -88,6 +88,9 @@ func (s *Registry) verifyQueues(sum *recount) error {
 			return badQueue(q, "a pause holds back %d of its jobs, %d are counted", sum.heldBack[num], s.heldBack[q.num])
 		}
 		sum.inherited[num].Retrying = min(max(0, q.inherited.Retrying), q.inherited.Delayed) // a failure may arrive after the job was counted
+		if q.locating != sum.locating[num] {
+			return badQueue(q, "it locates %d jobs, but counts %d", sum.locating[num], q.locating)
+		}
 		if q.inherited != sum.inherited[num] {
 			return badQueue(q, "it has inherited %+v, but counts %+v", sum.inherited[num], q.inherited)
 		}

@@ -4,6 +4,7 @@ import (
 	"github.com/disqo/disqo/store/finished"
 	"github.com/disqo/disqo/store/jobid"
 	"github.com/disqo/disqo/store/model"
+	"github.com/disqo/disqo/store/nodeset"
 	"github.com/disqo/disqo/store/unit"
 	"github.com/disqo/disqo/store/wire"
 )
@@ -24,8 +25,8 @@ func (s *Table) AddFinished(m *wire.Finished, until unit.Millis) *finished.Job {
 // countFinished adds the memory and the record of a finished job to the accounts. With the sign -1, it takes them off.
 func (s *Table) countFinished(f *finished.Job, sign int64) {
 	s.chargeFinished(f.Job.Queue, sign*f.Cost())
-	if f.Job.Repl == 1 {
-		s.byQueue.singleResults.add(f.Job.Queue, sign*f.Cost())
+	if holders := max(1, min(f.Holders.Len(), int(f.Job.Repl))); holders <= model.ScarceCopies {
+		s.byQueue.scarceResults[holders-1].add(f.Job.Queue, sign*f.Cost())
 	}
 	if s.InAOF(f.RecordedIn) {
 		s.liveBytes.add(f.RecordedIn, sign*finishedRecordSize(f))
@@ -36,6 +37,13 @@ func (s *Table) countFinished(f *finished.Job, sign int64) {
 func (s *Table) setEnd(f *finished.Job, end *wire.End, until unit.Millis) {
 	s.countFinished(f, -1)
 	s.finished.SetEnd(f, end, until)
+	s.countFinished(f, 1)
+}
+
+// SetResultHolders changes the holders of a finished job. It writes no record.
+func (s *Table) SetResultHolders(f *finished.Job, holders nodeset.Set) {
+	s.countFinished(f, -1)
+	f.Holders = holders
 	s.countFinished(f, 1)
 }
 

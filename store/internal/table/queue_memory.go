@@ -1,6 +1,7 @@
 package table
 
 import (
+	"iter"
 	"maps"
 
 	"github.com/disqo/disqo/store/model"
@@ -10,11 +11,11 @@ import (
 type queueAccounts struct {
 	jobs           []int64 // by the number of the queue
 	keys, finished bytesByName
-	singleResults  bytesByName // the part of finished that is in jobs with one copy
+	scarceResults  [model.ScarceCopies]bytesByName // the parts of finished that are in jobs with one holder, and with two
 }
 
 func newQueueAccounts(queues int) queueAccounts {
-	return queueAccounts{make([]int64, queues), bytesByName{}, bytesByName{}, bytesByName{}}
+	return queueAccounts{make([]int64, queues), bytesByName{}, bytesByName{}, [...]bytesByName{{}, {}}}
 }
 
 // bytesByName has no entries with 0.
@@ -88,7 +89,10 @@ func (s *Table) verifyQueueAccounts(sum queueAccounts) error {
 	return nil
 }
 
-// QueuesOfSingleResults calls yield with each queue that has a finished job with one copy, until that returns false.
-func (s *Table) QueuesOfSingleResults(yield func(queue string) bool) {
-	maps.Keys(s.byQueue.singleResults)(yield)
+// QueuesOfResults returns the queues that have a finished job with so many holders. Above model.ScarceCopies, any finished job counts.
+func (s *Table) QueuesOfResults(holders int) iter.Seq[string] {
+	if holders > model.ScarceCopies {
+		return maps.Keys(s.byQueue.finished)
+	}
+	return maps.Keys(s.byQueue.scarceResults[holders-1])
 }

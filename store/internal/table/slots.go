@@ -40,8 +40,9 @@ type slab struct {
 	kinds       *[SlabSlots]jobkind.Kind      // nil until the leader serves a job of the slab
 	defaultRepl [(SlabSlots + 63) / 64]uint64 // a bit for each job; see growth.go
 	retrying    [(SlabSlots + 63) / 64]uint64 // a bit for each job that queue.retrying counts
-	free        uint32                        // the first free slot plus one; slot.next links them
-	oldest      uint32                        // no job needs an AOF segment before this one, so Rewrite may skip the slab
+	counted     [SlabSlots]CopyCount
+	free        uint32 // the first free slot plus one; slot.next links them
+	oldest      uint32 // no job needs an AOF segment before this one, so Rewrite may skip the slab
 	bump        uint32
 	used        uint32
 	at          int // index in partial, -1 if full
@@ -53,6 +54,18 @@ var emptySlabs memory.Pool[[SlabSlots]Slot]
 func (s *slots) Slot(h jobid.Handle) *Slot {
 	h--
 	return &s.slabs[h/SlabSlots].slot[h%SlabSlots]
+}
+
+// CopyCount says with how many copies a queue counts a job; see queues/scarce.go.
+type CopyCount struct {
+	Copies   uint8 // 0: the job is not counted
+	Expected bool  // some of them are still on their way
+}
+
+// Counted returns the CopyCount of a job. It must be zero when the job is removed.
+func (s *slots) Counted(h jobid.Handle) *CopyCount {
+	h--
+	return &s.slabs[h/SlabSlots].counted[h%SlabSlots]
 }
 
 // hasDefaultRepl reports whether the number of copies of a job follows the default.
