@@ -3,6 +3,7 @@ package jobs
 import (
 	"cmp"
 	"slices"
+	"strings"
 
 	"github.com/disqo/disqo/server/command/fanout"
 	"github.com/disqo/disqo/server/internal/arg"
@@ -14,9 +15,16 @@ import (
 
 // showCluster is SHOW id [FULL] for all nodes. valid is false if no node can have made the id. arg.ScopeUnified asks for the reply of a
 // single node, which forgets a job when it is acknowledged.
+//
+// In both scopes, the reply for an unknown job is null if no missing node can have it. Without "command-scope cluster", a client has no
+// other way to learn that.
 func showCluster(s *session.Session, id jobid.ID, valid, full bool, scope arg.Scope) error {
 	unified := scope == arg.ScopeUnified
-	q, err := s.BeginFanOutFor(scope, absence.Concern{})
+	asking := arg.ScopeUnified
+	if s.Client.HTTP { // with cluster=true, the HTTP API promises 503 for an unknown job while any node is down
+		asking = scope
+	}
+	q, err := s.BeginFanOutFor(asking, absence.Concern{})
 	if err != nil {
 		return err
 	}
@@ -45,7 +53,7 @@ func showCluster(s *session.Session, id jobid.ID, valid, full bool, scope arg.Sc
 		if unified {
 			q.AddIncompleteField(from)
 		} else {
-			q.MarkIncomplete(from)
+			nameMissing(s, q, from)
 		}
 	case ended, q.Complete():
 		s.Reply.Null()
@@ -53,6 +61,17 @@ func showCluster(s *session.Session, id jobid.ID, valid, full bool, scope arg.Sc
 		err = q.Incomplete("the nodes that answered do not know the job")
 	}
 	return err
+}
+
+// nameMissing is q.MarkIncomplete, but it also names the nodes that are excused, as each array with CLUSTER does.
+func nameMissing(s *session.Session, q *session.FanOut, from int) {
+	down := slices.Sorted(slices.Values(q.Excused()))
+	if len(down) == 0 {
+		q.MarkIncomplete(from)
+		return
+	}
+	s.Out.ExtendArray(from, 1)
+	s.Reply.BulkString("incomplete: no answer from " + strings.Join(down, " "))
 }
 
 // showing is the record that says how jobs are shown.
