@@ -13,7 +13,7 @@ const lookupsMax = 10
 // Find returns the ID of the unfinished job that has this key of [Unique] or [Replace], "" if the queue has none. A dead job counts as
 // unfinished. If a fault has left several jobs with the key, it is the newest. The user needs +jscan.
 //
-// If no job is found while a node does not answer, the error is [ErrUnanswered].
+// If no job is found, but a silent node may have one, the error is [ErrUnanswered].
 func (c *Client) Find(ctx context.Context, queue, key string) (id string, err error) {
 	found, err := c.scanKey(ctx, queue, key, "id")
 	switch len(found) {
@@ -41,7 +41,7 @@ func (c *Client) Find(ctx context.Context, queue, key string) (id string, err er
 // Cancel deletes an unfinished job at all nodes, and reports whether there was one. A finished job keeps its result. If the job runs, the
 // context of its handler ends within 5 seconds with the cause [ErrLeaseLost], unless the job has Retry 0. The user needs +deljob.
 //
-// If a node does not answer, the error is [ErrUnanswered], and the job may have been cancelled.
+// If a node that may have the job does not answer, the error is [ErrUnanswered], and the job may have been cancelled.
 func (c *Client) Cancel(ctx context.Context, id string) (cancelled bool, err error) {
 	return c.cancel(ctx, []any{id})
 }

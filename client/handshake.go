@@ -102,6 +102,7 @@ func (handshakeHook) ProcessHook(next redis.ProcessHook) redis.ProcessHook {
 		}
 		h := handshakeOf(ctx)
 		h.pending.Store(true)
+		restorePassword(cmd)
 		err := next(ctx, cmd)
 		if hasCode(err, "ERR max number of clients", "DENIED") {
 			h.rejection.Store(&err)

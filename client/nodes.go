@@ -7,6 +7,7 @@ import (
 	"math/rand/v2"
 	"net"
 	"slices"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -74,7 +75,12 @@ func (l *nodes) init(o *redis.UniversalOptions) {
 	l.options = connectionOptions(o)
 	l.greetTime = cmp.Or(max(0, o.DialTimeout), usualGreetTime)
 	l.open, l.cancel = context.WithCancel(context.Background())
-	addrs := slices.DeleteFunc(slices.Clone(o.Addrs), func(addr string) bool { return addr == "" }) // as from a variable that is not set
+	var addrs []string
+	for _, given := range o.Addrs {
+		if addr := strings.TrimSpace(given); addr != "" { // a variable that is not set gives an empty one
+			addrs = append(addrs, addr)
+		}
+	}
 	if len(addrs) == 0 {
 		addrs = []string{"127.0.0.1:7711"}
 	}

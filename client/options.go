@@ -26,6 +26,7 @@ func connectionOptions(given *redis.UniversalOptions) redis.Options {
 	// places, even if the node is back.
 	o.PipelinePoolSize = cmp.Or(o.PipelinePoolSize, -1)
 	o.DialTimeout = cmp.Or(o.DialTimeout, usualAnswerTime) // a TLS handshake has no other limit
+	forceLogin(&o)
 	return o
 }
 

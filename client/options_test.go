@@ -16,6 +16,21 @@ import (
 	"github.com/disqo/disqo/server/tests/servertest"
 )
 
+func TestUserWithEmptyPassword(t *testing.T) {
+	t.Parallel()
+	srv := servertest.Start(t, "--requirepass", "s3cret", "--user", "ann", "on", ">", "~*", "+@all")
+	for name, o := range map[string]redis.UniversalOptions{
+		"option":       {Username: "ann", DB: 3},
+		"provider":     {CredentialsProvider: func() (string, string) { return "ann", "" }},
+		"with context": {CredentialsProviderContext: func(context.Context) (string, string, error) { return "ann", "", nil }},
+	} {
+		o.Addrs = []string{srv.Addr}
+		info, err := connectWith(t, o).Do(t.Context(), "CLIENT", "INFO")
+		require.NoError(t, err, name)
+		require.Contains(t, info, " user=ann ", name)
+	}
+}
+
 // With each of these options, a job is added, fails, is done, and can be waited for.
 func TestOptions(t *testing.T) {
 	t.Parallel()

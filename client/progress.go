@@ -3,7 +3,6 @@ package client
 import (
 	"context"
 	"errors"
-	"fmt"
 	"time"
 
 	"github.com/redis/go-redis/v9"
@@ -27,18 +26,14 @@ func (j *Job) Progress(text string) {
 // Progress returns the text that the handler of a running job has given to [Job.Progress]. It is "" if there is none, or if the job does
 // not run. The user needs +show.
 //
-// If no text is found while a node does not answer, the error is [ErrUnanswered].
+// If the job is not found, but a silent node may have it, the error is [ErrUnanswered].
 func (c *Client) Progress(ctx context.Context, id string) (text string, err error) {
 	reply, err := c.Do(ctx, "SHOW", id, "FULL", "CLUSTER")
 	if err != nil && !errors.Is(err, redis.Nil) {
 		return "", markIncomplete(err)
 	}
 	list, _ := reply.([]any)
-	shown := parseFields(list).texts
-	if silent, incomplete := shown["incomplete"]; incomplete && shown["progress"] == "" {
-		return "", fmt.Errorf("%w: %s", ErrUnanswered, silent)
-	}
-	return shown["progress"], nil
+	return parseFields(list).texts["progress"], nil
 }
 
 // progress is what a lease knows about its handler's text. The mutex of the lease guards it.

@@ -144,3 +144,25 @@ func TestLoadBalancer(t *testing.T) {
 		})
 	})
 }
+
+func TestBlanksAroundAddress(t *testing.T) {
+	t.Parallel()
+	newScenario(t, []string{"go", "python", "ruby", "php", "node", "laravel"}, startNode(t)).step("add", func(t *testing.T, a *app) {
+		a.Nodes[0] += " \n"
+		a.add("ok a")
+		require.Len(t, a.jobs(), 1)
+	})
+}
+
+// A user without a password does not run as the user "default", which may do anything here.
+func TestUserWithoutPassword(t *testing.T) {
+	t.Parallel()
+	n := startNode(t, "--user", "ann", "on", "nopass", "~*", "allchannels", "+@all", "-addjob")
+	newScenario(t, allDrivers, n).step("add", func(t *testing.T, a *app) {
+		for user, refusal := range map[string]string{"ann": "NOPERM|permission", "unknown": "WRONGPASS|invalid username"} {
+			a.User = user
+			require.Regexp(t, refusal, a.try(request{Body: "ok a"}))
+			a.endProducer()
+		}
+	})
+}

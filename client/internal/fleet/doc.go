@@ -13,6 +13,7 @@
 //
 // A line with "call" adds nothing. It calls "find" or "cancel_key" with "key", or "cancel" or "progress" with "id". The
 // answer is "ok" and the result as JSON, in which nothing is null, or a failure as above. Frameworks get no such lines.
+// The call "state" returns that field of "show" for "id". Go has no such method.
 //
 // With "work", the driver is a worker. It exits with 0 after SIGTERM, and with another code if it gives up. A job's body
 // is "ACTION NAME". The handler appends "start NAME" to the file notes, does the action, and appends "done NAME". Some

@@ -119,10 +119,17 @@ func TestIncompleteAnswers(t *testing.T) {
 	const silent = "no answer from fdf6e55307bcb95657822616414dd2319ce45350"
 	scan := always(`^JSCAN `, fault{withhold: true, reply: "*3\r\n$1\r\n0\r\n*0\r\n+incomplete: " + silent + "\r\n"})
 	deletion := always(`^DELJOB `, refuse("INCOMPLETE 0 of 1 jobs are known to be changed; "+silent))
+	show := always(`^SHOW .* CLUSTER$`, refuse("INCOMPLETE the nodes that answered do not know the job; "+silent))
 	newScenario(t, languages, startNode(t)).step("ask", func(t *testing.T, a *app) {
-		a.behindProxy().setRule(func(command string) fault { return cmp.Or(scan(command), deletion(command)) })
+		a.behindProxy().setRule(func(command string) fault { return cmp.Or(scan(command), deletion(command), show(command)) })
 		a.addWithKey(request{Body: "ok a"})
-		for _, r := range []request{{Call: "find", Key: "k"}, {Call: "cancel_key", Key: "k"}, {Call: "cancel", ID: a.jobs()[0]}} {
+		requests := []request{
+			{Call: "find", Key: "k"}, {Call: "cancel_key", Key: "k"}, {Call: "cancel", ID: a.jobs()[0]}, {Call: "progress", ID: unknownID},
+		}
+		if a.driver != "go" {
+			requests = append(requests, request{Call: "state", ID: unknownID})
+		}
+		for _, r := range requests {
 			require.Regexp(t, `^(unanswered|error) .*no answer from`, a.try(r), r.Call)
 		}
 	})

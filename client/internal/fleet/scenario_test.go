@@ -71,6 +71,7 @@ const (
 // settings are what a driver gets in FLEET.
 type settings struct {
 	Nodes      []string `json:"nodes"`
+	User       string   `json:"user"`
 	Password   string   `json:"password"`
 	CA         string   `json:"ca"` // PEM file; if it is set, the driver uses TLS and verifies the name
 	Discover   bool     `json:"discover"`

@@ -3,7 +3,6 @@ import type { ConnectionOptions } from 'node:tls';
 import { AddOptions, checkScheduleOptions, extraLifeOf, ScheduleOptions, wordsOf } from './add-options';
 import { abortSignal, bytes, Check, checkOptions, flag, must, seconds, text, word } from './checks';
 import { parseAddress } from './dialer';
-import { UnansweredError } from './errors';
 import { failover, REPEATABLE } from './failover';
 import { fieldsOf } from './fields';
 import * as keys from './keys';
@@ -133,10 +132,7 @@ export class Client {
 
   /** Returns the text that the handler of a running job has given to `job.progress`, or null. */
   async progress(id: string): Promise<string | null> {
-    const { progress, incomplete } = await this.show(id) ?? {};
-    if (!progress && incomplete) {
-      throw new UnansweredError('INCOMPLETE', String(incomplete));
-    }
+    const { progress } = await this.show(id) ?? {};
     return progress ? String(progress) : null;
   }
 
@@ -144,7 +140,8 @@ export class Client {
   async show(id: string): Promise<Record<string, Reply | undefined> | null> {
     word(id, 'the ID');
     const reply = await this.execute('SHOW', id, 'FULL', 'CLUSTER');
-    return reply === null ? null : fieldsOf(reply);
+    const shown = reply === null ? null : fieldsOf(reply);
+    return shown?.state === 'acked' ? null : shown; // it has ended, but stays while a holder is down
   }
 
   /**

@@ -12,9 +12,12 @@ final class Address
     private const USUAL_HOST = '127.0.0.1';
     private const USUAL_PORT = 7711;
 
+    /** Text after the number is ignored, as in "host:7711/". A path may have any port, also -1. */
+    private const PORT = '~:\s*(?:([+-]?\d+)[^:\]]*)?$~';
+
     public static function host(string $address): string
     {
-        $host = trim((string) preg_replace('~^\w+://|:\d*$~', '', $address), '[]');
+        $host = trim((string) preg_replace(['~^\w+://~', self::PORT], '', $address), '[]');
         return $host === '' ? self::USUAL_HOST : $host;
     }
 
@@ -26,7 +29,8 @@ final class Address
             return "unix://$host";
         }
         $transport = strstr($address, '://', true) ?: ($tls ? 'tls' : 'tcp');
-        $port = preg_match('/:(\d+)$/', $address, $found) === 1 ? $found[1] : self::USUAL_PORT;
+        preg_match(self::PORT, $address, $found);
+        $port = (int) ($found[1] ?? self::USUAL_PORT);
         return "$transport://" . (str_contains($host, ':') ? "[$host]" : $host) . ":$port";
     }
 }

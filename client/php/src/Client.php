@@ -65,7 +65,7 @@ final class Client
         if ($nodes === []) {
             throw new InvalidArgumentException('disqo: a client needs the address of a node');
         }
-        $nodes = array_values(array_diff($nodes, [''])) ?: [Address::USUAL];
+        $nodes = array_values(array_diff(array_map('trim', array_map('strval', $nodes)), [''])) ?: [Address::USUAL];
         $this->user = $user = self::unlessEmpty($user);
         $this->password = $password = $user === null ? self::unlessEmpty($password) : $password; // a user may have none
         $this->name = $name = self::unlessEmpty($name);
@@ -332,7 +332,7 @@ final class Client
      * Runs any command at one of the nodes. If a node does not reply within $limit seconds, it asks the next one, so
      * the command may run twice.
      *
-     * @param list<string|int> $words
+     * @param list<string|int|float> $words
      */
     public function call(array $words, float $limit = self::ANSWER_TIME): mixed
     {
@@ -424,23 +424,25 @@ final class Client
 
     /**
      * Returns the fields of SHOW FULL, or null if no node has the job or shows it to this user. It asks the cluster
-     * only if its own node has no copy, because that waits for a frozen node.
+     * only if its own node does not know the job's state, because that waits for a frozen node. It throws Refused with
+     * the class INCOMPLETE if a node that may have the job does not answer.
      *
      * @return ?array<string, mixed>
      */
     public function show(string $id): ?array
     {
-        $at = static fn (string $scope): Closure => static function (Node $node) use ($id, $scope): ?array {
-            $fields = self::fields($node->call(['SHOW', $id, 'FULL', $scope], self::ANSWER_TIME));
-            return isset($fields['queue']) ? $fields : null; // an acknowledgement without its job has none
-        };
-        try {
-            return $this->failover->run($at('LOCAL')) ?? $this->failover->at($this->nodes->usable()[0], $at('CLUSTER'));
-        } catch (Refused) { // an old node does not know CLUSTER
-            return $this->firstAnswer($at('LOCAL'));
-        } catch (DisqoException) {
-            return null;
-        }
+        return (new Viewer($this->nodes, $this->failover, $id))->current();
+    }
+
+    /**
+     * Like show(), but any copy of the job will do, and it never throws. A worker needs only the options of its job.
+     *
+     * @internal
+     * @return ?array<string, mixed>
+     */
+    public function showCopy(string $id): ?array
+    {
+        return (new Viewer($this->nodes, $this->failover, $id))->nearestCopy();
     }
 
     /**
@@ -486,22 +488,6 @@ final class Client
         };
         $reply = $commands === [] ? [] : $this->failover->run($send, $repeat, $followUp, $timeout ?: self::ANSWER_TIME);
         return $reply instanceof Refused ? throw $reply : $reply;
-    }
-
-    /** Runs a command at one node after another, until one has an answer other than null. */
-    private function firstAnswer(Closure $command): mixed
-    {
-        foreach ($this->nodes->usable() as $node) {
-            try {
-                $answer = $this->failover->at($node, $command);
-            } catch (DisqoException) {
-                continue;
-            }
-            if ($answer !== null) {
-                return $answer;
-            }
-        }
-        return null;
     }
 
     private static function unlessEmpty(?string $setting): ?string

@@ -98,7 +98,7 @@ final class Connection
     /**
      * Sends commands in one write.
      *
-     * @param list<list<string|int>> $commands
+     * @param list<list<string|int|float>> $commands
      */
     public function send(array $commands, float $limit): void
     {
@@ -106,6 +106,9 @@ final class Connection
         foreach ($commands as $words) {
             $text .= '*' . count($words) . "\r\n";
             foreach ($words as $word) {
+                if (is_float($word) && is_finite($word)) { // a cast keeps only 14 digits
+                    $word = sprintf('%.17h', $word); // as phpredis writes it, in any locale
+                }
                 $length = strlen((string) $word);
                 $text .= "\$$length\r\n$word\r\n";
             }

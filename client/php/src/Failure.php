@@ -23,7 +23,7 @@ final class Failure
      */
     public static function options(Client $client, string $id, int $tries, string $reason): array
     {
-        if ($tries === 0 || ($client->show(explode(':', $id)[0])['backoff-base'] ?? 0) > 0) {
+        if ($tries === 0 || ($client->showCopy(explode(':', $id)[0])['backoff-base'] ?? 0) > 0) {
             return self::reason($reason);
         }
         return ['DELAY', (int) min(2 ** ($tries - 1), self::LONGEST_PAUSE), ...self::reason($reason)];

@@ -40,7 +40,7 @@ final class Job
     /** Returns the key of the job's group, or null. It asks the broker, so call it while the handler runs. */
     public function group(): ?string
     {
-        $fields = $this->client?->show($this->id)
+        $fields = $this->client?->showCopy($this->id)
             ?? throw new Unreachable("no node shows job $this->id: it has ended, or the user lacks +show");
         return $fields['group'] ?? null;
     }

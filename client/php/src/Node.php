@@ -336,7 +336,8 @@ final class Node
      */
     private function greet(Connection $connection, float $limit): ?Refused
     {
-        $logIn = $this->password === null ? [] : [['AUTH', $this->user ?? 'default', $this->password]];
+        $isAnonymous = $this->user === null && $this->password === null;
+        $logIn = $isAnonymous ? [] : [['AUTH', $this->user ?? 'default', $this->password ?? '']];
         $connection->send([...$logIn, ['HELLO'], ['CLIENT', 'CAPA', 'leaving']], $limit);
         $reply = $logIn === [] ? null : $connection->receive($limit);
         if ($reply instanceof Refused) {

@@ -246,7 +246,7 @@ final class Worker
     private function postpone(Job $job, int $seconds, bool $group): void
     {
         $seconds = max($group ? 1 : 0, min($seconds, Client::LONGEST_TTL - Client::USUAL_TTL));
-        $shown = $seconds === 0 ? null : $this->client->show($job->id);
+        $shown = $seconds === 0 ? null : $this->client->showCopy($job->id);
         $expires = $shown !== null && $shown['ttl'] <= $seconds + $shown['retry'];
         $hasDeadline = hexdec(substr($job->id, -4)) * 60 < Client::USUAL_TTL; // the id ends with the TTL in minutes
         $options = [...($group ? ['GROUP'] : []), 'DELAY', $seconds, 'FREE'];
@@ -268,7 +268,7 @@ final class Worker
         if ($this->consumer->offerRetry($job, $retry, $retry->options(Reason::of($retry->getMessage(), $retry)))) {
             return;
         }
-        $shown = $this->client->show($job->id);
+        $shown = $this->client->showCopy($job->id);
         $wasLastTry = !$retry->free && ($shown['max-tries'] ?? 0) === $job->tries + 1;
         if ($shown === null || $wasLastTry) {
             $this->fail($job, $retry);

@@ -97,7 +97,7 @@ final class Broker
         return new Process(['sh', '-c', "sleep $seconds; kill -9 {$this->process->id()}"], "$this->folder/killer");
     }
 
-    public function do(string|int ...$words): mixed
+    public function do(string|int|float ...$words): mixed
     {
         $redis = new Redis();
         @$redis->connect('127.0.0.1', $this->port, 30);

@@ -46,10 +46,20 @@ return [
         Check::throws(Unanswered::class, fn () => (new Client([$node->address], log: new NullLogger()))->add('q', 'x'));
     },
 
+    'floats are sent as phpredis sends them' => function (): void {
+        [$broker] = Broker::cluster(1);
+        $client = new Client([$broker->address]);
+        foreach ([1798830000.123411, 0.1, 5.0, 1e15, 1e25, 1.5e-7, -0.0, INF, -INF] as $number) {
+            Check::same($broker->do('ECHO', $number), $client->call(['ECHO', $number]));
+        }
+    },
+
     'addresses' => function (): void {
         $urls = [
             'a:1' => 'tcp://a:1', '[::1]:1' => 'tcp://[::1]:1', '::1:1' => 'tcp://[::1]:1', 'tls://a:1' => 'tls://a:1',
             'a:' => 'tcp://a:7711', 'a' => 'tcp://a:7711', ':1' => 'tcp://127.0.0.1:1', '/run/a:0' => 'unix:///run/a',
+            'a: 1' => 'tcp://a:1', 'tcp://a:1/' => 'tcp://a:1', 'a:1/0' => 'tcp://a:1', '[::1]' => 'tcp://[::1]:7711',
+            '/run/a:-1' => 'unix:///run/a',
         ];
         foreach ($urls as $address => $url) {
             Check::same($url, Address::url($address, false));

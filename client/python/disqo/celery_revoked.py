@@ -84,7 +84,8 @@ def _search(consumer: Any, transport: Any, queue: str, stopped: threading.Event)
 def _delayed(client: Client, queue: str, stopped: threading.Event) -> Iterator[Dict[str, Any]]:
     cursor = b"0"
     while not stopped.is_set():
-        cursor, rows = client.execute(
+        # A third element names the nodes that are down. A later search finds the jobs that only they have.
+        cursor, rows, *_ = client.execute(
             "JSCAN", cursor, "QUEUE", queue, "STATE", "delayed", "COUNT", _PAGE, "REPLY", "all", "CLUSTER")
         yield from map(fields, rows)
         if cursor == b"0":

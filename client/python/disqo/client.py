@@ -28,6 +28,7 @@ SECONDS_MAX = 4294967295  # the longest TTL, 136 years
 _SCAN_STEP = 1000
 _REFUSAL_TIME = 5.0  # seconds for which an unknown option is left out. The node may forward to an old leader.
 _SURVEY_PAUSE = 10.0  # seconds
+_SILENT = b"incomplete: no answer from "
 _WAIT_TIME = 5.0  # seconds; the longest wait of one WAITJOB. A node that hangs is noticed only after it.
 
 
@@ -38,6 +39,28 @@ def fields(reply: List[Any]) -> Dict[str, Any]:
 
 def _unless_empty(key: Optional[Text]) -> Optional[Text]:
     return None if isinstance(key, (str, bytes)) and not key else key
+
+
+def _stripped(address: str) -> str:
+    return address.strip() if isinstance(address, str) else address  # Nodes explains what is wrong with another type
+
+
+def _may_be_copy(shown: Dict[str, Any]) -> bool:
+    """Whether another node may know the state of a job better. A node calls its copy of a queued job active."""
+    return shown["state"] == b"active" and "worker-addr" not in shown and len(shown["nodes-delivered"]) > 1
+
+
+def _lacks_cluster(error: Exception) -> bool:
+    """Whether a node is too old for SHOW with CLUSTER."""
+    return too_old(error) or "wrong number of arguments" in str(error)
+
+
+def _cut_silent(reply: Any) -> Tuple[Any, int]:
+    """Return a reply to CLUSTER without its note about the nodes that have not answered, and their number."""
+    last = reply[-1] if isinstance(reply, list) and reply else None
+    if isinstance(last, bytes) and last.startswith(_SILENT):
+        return reply[:-1], len(last[len(_SILENT):].split())
+    return reply, 0
 
 
 def _execute(nodes: Nodes, command: Command, limit: float) -> Any:
@@ -61,7 +84,7 @@ class Client:
     @own_errors()
     def __init__(self, *addresses: str, discover: bool = True, **options: Any) -> None:
         self._options = {name: value for name, value in options.items() if value != ""}
-        given = [address for address in addresses if address != ""]
+        given = [address for address in map(_stripped, addresses) if address != ""]
         nodes = self._nodes = Nodes(given or ["127.0.0.1"], self._options, bool(discover) or str(discover) == "")
         self._held: Dict[str, List[Optional[Release]]] = {}  # see getjob
         self._survey_at = 0.0  # time.monotonic() from which survey asks the cluster again
@@ -272,24 +295,38 @@ class Client:
     def show(self, job: str, *, local: bool = False) -> Optional[Dict[str, Any]]:
         """Return the fields of SHOW FULL for the job with this id, or None if no node has it.
 
-        The client's own node answers if it has a copy, so a frozen node delays only the search for other jobs. With
-        local, there is no such search.
+        The client's own node answers if it knows the job's state, so a frozen node delays only the search for other
+        jobs. With local, there is no such search, and the state may be that of a copy.
         """
+        shown = self._show_copy(job, local)
+        if local or not shown:
+            return shown
+        if _may_be_copy(shown):
+            try:
+                shown = self._show_at_owner(job)
+            except DisqoError as e:
+                if not _lacks_cluster(e):
+                    raise DisqoError(f"cannot show job {job}: {e}") from e
+        if not shown or shown["state"] == b"acked":  # the job has ended, but a holder that is down does not know yet
+            return None
+        if shown["state"] == b"delayed":  # only CLUSTER tells these apart
+            shown["state"] = b"active"
+        return shown
+
+    def _show_copy(self, job: str, local: bool = False) -> Optional[Dict[str, Any]]:
+        """Return the fields of the nearest copy of a job. That is enough for a worker, which needs only its options."""
         reply = self.tell("SHOW", [job], "FULL", "LOCAL")[0]
         if reply is None and not local:
             reply = self._show_elsewhere(job)
         if isinstance(reply, Exception):
             raise DisqoError(f"cannot show job {job}: {reply}") from reply
-        shown = fields(reply) if reply else None
-        if shown and shown["state"] == b"delayed":  # only CLUSTER tells these apart
-            shown["state"] = b"active"
-        return shown
+        return fields(reply) if reply else None
 
     def _show_elsewhere(self, job: str) -> Any:
         try:
             return _execute(self._nodes, ("SHOW", job, "FULL", "CLUSTER"), ANSWER_TIME)
         except DisqoError as e:
-            return None if too_old(e) or "wrong number of arguments" in str(e) else e
+            return None if _lacks_cluster(e) else e
 
     @own_errors()
     def wait(self, job: str, timeout: Optional[Duration] = None) -> Outcome:
@@ -458,7 +495,8 @@ class Client:
         [reply] = self.pipeline([(*command, "CLUSTER")])
         if temporary(reply):
             self._survey_at = time.monotonic() + _SURVEY_PAUSE
-        return [*answers, None if isinstance(reply, Exception) else [reply]]
+        reply, silent = _cut_silent(reply)
+        return [*answers, None if isinstance(reply, Exception) else [reply], *[None] * silent]
 
     def scan(self, queue: Text, *states: str, most: int) -> List[Dict[str, Any]]:
         """Return the fields of a queue's jobs in these states, up to most from each node that answers."""

@@ -137,7 +137,7 @@ def _add_successor(client: Client, job: Dict[str, Any], tries: int, seconds: int
 def show(client: Client, delivery: str) -> Optional[Dict[str, Any]]:
     """Return the fields of a job, or None if no node shows them."""
     try:
-        job = client.show(delivery.partition(":")[0])
+        job = client._show_copy(delivery.partition(":")[0])
     except DisqoError:
         return None
     return job if job and job["state"] != b"acked" else None

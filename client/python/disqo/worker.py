@@ -73,7 +73,7 @@ class Job:
 
     def group(self) -> Optional[str]:
         """Return the key of the job's group, or None. It asks the broker, so call it while the handler runs."""
-        shown = self._client.show(self.id) if self._client else None
+        shown = self._client._show_copy(self.id) if self._client else None
         return shown["group"].decode(errors="surrogateescape") if shown and "group" in shown else None
 
     def set_result(self, result: object) -> None:

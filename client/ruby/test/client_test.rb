@@ -155,6 +155,20 @@ class ClientTest < DisqoTest
     assert_equal 2, b.jobs
   end
 
+  def test_a_user_without_a_password_does_not_run_as_default
+    at = "127.0.0.1:#{broker.port}"
+    [["ann:@#{at}", {}], ["ann@#{at}", {}], ["ann@#{at}", { password: "" }], [at, { username: "ann" }],
+     [at, { username: "ann", password: "" }]].each do |url, options|
+      assert_raises(Disqo::Refused, url) { Disqo::Client.new(url, **options).add("q", "") }
+    end
+  end
+
+  def test_the_login_in_a_url_is_used
+    b = broker
+    b.call("CONFIG", "SET", "requirepass", "p@ss")
+    ["", "default"].each { |user| assert client("disqo://#{user}:p%40ss@127.0.0.1:#{b.port}").add("q", "") }
+  end
+
   def test_show_finds_a_job_at_another_node
     nodes = cluster
     id = client(nodes[0].url).add("q", "far", replicate: 1)

@@ -15,7 +15,7 @@ sys.path.insert(0, str(Path(__file__).resolve().parents[3] / "python"))
 transport = importlib.import_module("disqo.celery")
 
 FLEET = json.loads(os.environ["FLEET"])
-LOGIN = f":{FLEET['password']}@" if FLEET["password"] else ""
+LOGIN = f"{FLEET['user']}:{FLEET['password']}@" if FLEET["user"] or FLEET["password"] else ""
 
 app = Celery("fleet", broker=";".join(f"disqo://{LOGIN}{node}" for node in FLEET["nodes"]))
 app.conf.update(

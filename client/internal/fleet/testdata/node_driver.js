@@ -11,12 +11,13 @@ const { Client, Postpone, UnansweredError, Worker } = require('disqo');
 const fleet = JSON.parse(process.env.FLEET);
 const [queue] = fleet.queues;
 const tls = fleet.ca ? { ca: fs.readFileSync(fleet.ca) } : false;
-const client = new Client({ addresses: fleet.nodes, password: fleet.password, discover: fleet.discover, tls });
+const client = new Client({ addresses: fleet.nodes, username: fleet.user, password: fleet.password, discover: fleet.discover, tls });
 
 const calls = {
   find: ({ key }) => client.find(queue, key),
   cancel_key: ({ key }) => client.cancelKey(queue, key),
   cancel: ({ id }) => client.cancel(id),
+  state: async ({ id }) => (await client.show(id))?.state ?? null,
   progress: ({ id }) => client.progress(id),
 };
 

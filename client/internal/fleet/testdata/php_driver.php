@@ -49,6 +49,7 @@ if ($argv[1] === 'add') {
         'find' => $client->find($queue, $request['key']),
         'cancel_key' => $client->cancelKey($queue, $request['key']),
         'cancel' => $client->cancel($request['id']),
+        'state' => $client->show($request['id'])['state'] ?? null,
         'progress' => $client->progress($request['id']),
     });
     exit;

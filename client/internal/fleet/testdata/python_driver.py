@@ -19,7 +19,8 @@ FLEET = json.loads(os.environ["FLEET"])
 QUEUE = FLEET["queues"][0]
 TLS = {"ssl": True, "ssl_ca_certs": FLEET["ca"]} if FLEET["ca"] else {}
 
-client = disqo.Client(*FLEET["nodes"], password=FLEET["password"] or None, discover=FLEET["discover"], **TLS)
+client = disqo.Client(
+    *FLEET["nodes"], username=FLEET["user"], password=FLEET["password"] or None, discover=FLEET["discover"], **TLS)
 
 
 def add(body: str, key: str = "", **options: Any) -> None:
@@ -27,6 +28,9 @@ def add(body: str, key: str = "", **options: Any) -> None:
 
 
 def call(request: Dict[str, Any]) -> object:
+    if request["call"] == "state":
+        shown = client.show(request["id"])
+        return shown and shown["state"].decode()
     method = getattr(client, request["call"])
     return method(request["id"]) if "id" in request else method(QUEUE, request["key"])
 

@@ -16,6 +16,7 @@ module Fleet
   def client(query = "", **options)
     tls = !SETTINGS[:ca].empty?
     options[:ssl_params] = { ca_file: SETTINGS[:ca] } if tls
+    options[:username] = SETTINGS[:user]
     options[:password] = SETTINGS[:password] unless SETTINGS[:password].empty?
     Disqo::Client.new("#{tls ? 'disqos' : 'disqo'}://#{SETTINGS[:nodes].join(',')}#{query}", **options)
   end

@@ -9,6 +9,7 @@ client = Fleet.client(discover: settings[:discover])
 
 if ARGV.first == "add"
   Fleet.produce do |request|
+    next client.show(request["id"])&.fetch("state") if request["call"] == "state"
     next client.public_send(request["call"], *request.fetch("id") { [Fleet::QUEUE, request["key"]] }) if request["call"]
 
     terms = request["replace"] ? { replace: true, max_delay: request["max_delay"] } : { unique_for: 3600 }

@@ -39,7 +39,7 @@ export class BrokerBackend implements Backend {
   /** Returns what a batch has last saved, or undefined if it has ended. */
   private async stateOf(id: string): Promise<State | undefined> {
     const shown = await this.jobs.show(id);
-    if (!shown || shown.state === 'finished' || shown.state === 'acked') {
+    if (!shown || shown.state === 'finished') {
       return undefined;
     }
     const body = shown.body as Buffer;

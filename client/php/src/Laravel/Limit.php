@@ -18,7 +18,7 @@ final class Limit
     /** Returns the limit that ends a job if this delivery fails. */
     public static function reachedBy(Job $job, Client $client): ?self
     {
-        $shown = $client->show($job->id)['max-tries'] ?? null;
+        $shown = $client->showCopy($job->id)['max-tries'] ?? null;
         $ofQueue = Terms::limitsItsTries($job->body) ? 0 : $client->queueSettings($job->queue)['maxtries'] ?? 0;
         $tries = $shown ?? $ofQueue;
         return $tries > 0 && $job->tries + 1 >= $tries ? new self($tries, $shown !== null) : null;

@@ -111,7 +111,7 @@ final class Releaser
 
     private function wouldExpire(Job $job, int $delay): bool
     {
-        $left = $delay === 0 ? null : $this->client->show($job->id)['ttl'] ?? null;
+        $left = $delay === 0 ? null : $this->client->showCopy($job->id)['ttl'] ?? null;
         return $left !== null && $this->terms->expiresEarly($job->queue, $left, $delay);
     }
 

@@ -1,6 +1,7 @@
 # frozen_string_literal: true
 
 require "openssl"
+require "redis"
 require "uri"
 require_relative "node"
 
@@ -15,10 +16,10 @@ module Disqo
       @urls = text.split(",").reject { |address| address.strip.empty? }.map { |address| parse(address) }
       raise ArgumentError, "no address of a node" if @urls.empty?
 
-      @options = options
+      @options = with_login(options, @urls.first)
       @process_name = ProcessName.new
       urls = @urls.map { |url| redis_url(url.hostname, url.port || default_port) }
-      @configured = urls.uniq.map { |url| Node.new(url, options, @process_name) }
+      @configured = urls.uniq.map { |url| Node.new(url, @options, @process_name) }
     end
 
     # Whether the URL allows discovery.
@@ -52,12 +53,29 @@ module Disqo
       url
     end
 
+    # The redis gem logs in only if it has a password. A user without one would run as default.
+    # @rbs (Hash[Symbol, untyped], URI::Generic) -> Hash[Symbol, untyped]
+    def with_login(options, url)
+      return options if options[:password] || password?(url)
+
+      user = options[:username] || URI.decode_www_form_component(url.user.to_s)
+      user == "" ? options : options.merge(username: user, password: "")
+    end
+
+    # From version 5 on, the redis gem takes the word in "word@host" for a password.
+    # @rbs (URI::Generic) -> bool
+    def password?(url)
+      password = url.password || (url.user if Redis::VERSION.to_i >= 5)
+      !password.to_s.empty?
+    end
+
     # @rbs (String, Integer) -> URI::Generic
     def redis_url(host, port)
       url = @urls.first.dup
       url.scheme = %w[disqos rediss].include?(url.scheme) ? "rediss" : "redis"
       url.hostname = host
       url.port = port
+      url.userinfo = @urls.first.userinfo # newer uri gems drop it when the host or port changes
       url.user = nil if url.userinfo.to_s.delete(":").empty? # newer redis gems would log in with an empty password
       url
     end

@@ -9,6 +9,7 @@ require_relative "options"
 require_relative "outcome"
 require_relative "router"
 require_relative "settings"
+require_relative "viewer"
 
 module Disqo
   # Client adds jobs, and runs other commands. It connects when it is first used, changes to another node of the cluster
@@ -114,7 +115,7 @@ module Disqo
     end
 
     # Returns the id of the unfinished job with this key, or nil. A dead job is unfinished. If a fault has left several,
-    # it is the newest. Instead of nil, it raises Refused with the code INCOMPLETE if a node does not answer.
+    # it is the newest. Instead of nil, it raises Refused with the code INCOMPLETE if a silent node may have one.
     # @rbs (String | Symbol, untyped) -> String?
     def find(queue, key)
       found = look_up(queue, key)
@@ -143,7 +144,7 @@ module Disqo
     # @rbs (String) -> String?
     def progress(id)
       reply = value(@router.first_reply(ANSWER_LIMIT) { ["SHOW", id, "FULL", "CLUSTER"] })
-      fields(reply)["progress"]&.force_encoding(Encoding::UTF_8) if reply
+      Viewer.fields(reply)["progress"]&.force_encoding(Encoding::UTF_8) if reply
     end
 
     # Runs any command that does not wait. If a node does not reply, the next one is asked, so it may run twice.
@@ -200,16 +201,13 @@ module Disqo
     end
 
     # Takes a Job or an id. Returns the fields of SHOW FULL, or nil if no node shows the job. A node asks the others
-    # only if it has no copy, so a frozen node does not hold up the rest of the jobs.
+    # only if it does not know the job's state, so a frozen node does not hold up the rest of the jobs.
+    #
+    # For an id, it raises Refused with the code INCOMPLETE if a node that may have the job does not answer.
+    # @rbs (Job | String) -> Hash[String, untyped]?
     def show(job)
-      id, origin = job.is_a?(String) ? job : [job.id, job.node]
-      @router.each_reply(origin, ["SHOW", id, "FULL", "LOCAL"], ANSWER_LIMIT) do |reply, node|
-        break if reply.is_a?(Refused) && reply.permanent?
-
-        reply ||= @router.ask(node, [["SHOW", id, "FULL", "CLUSTER"]], ANSWER_LIMIT).first
-        return fields(reply) if reply.is_a?(Enumerable)
-      end
-      nil
+      viewer = Viewer.new(@router, ANSWER_LIMIT)
+      job.is_a?(String) ? viewer.current(job) : viewer.nearest_copy(job)
     end
 
     # Logs what an old node costs, once.
@@ -261,10 +259,6 @@ module Disqo
 
     # @rbs (Connection, Array[untyped]) -> Job
     def job_of(connection, row) = Job.new(connection, *row).tap { |job| job.client = self }
-
-    # If a node is silent, the reply may end with a note instead of a pair.
-    # @rbs (Array[untyped] | Hash[String, untyped]) -> Hash[String, untyped]
-    def fields(reply) = reply.is_a?(Hash) ? reply : reply.each_slice(2).select { |pair| pair.size == 2 }.to_h
 
     # It may change the options.
     def addjob(queue, body, timeout, options)

@@ -22,7 +22,7 @@ import (
 
 type settings struct {
 	Nodes, Queues      []string
-	Password, CA       string
+	User, Password, CA string
 	Discover           bool
 	RoundRobin         bool `json:"round_robin"`
 	Handlers, MaxTries int
@@ -34,7 +34,7 @@ type settings struct {
 func main() {
 	var s settings
 	check(json.Unmarshal([]byte(os.Getenv("FLEET")), &s))
-	o := &redis.UniversalOptions{Addrs: s.Nodes, Password: s.Password}
+	o := &redis.UniversalOptions{Addrs: s.Nodes, Username: s.User, Password: s.Password}
 	if s.CA != "" {
 		pem, err := os.ReadFile(s.CA)
 		check(err)

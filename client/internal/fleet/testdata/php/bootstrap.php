@@ -17,6 +17,7 @@ spl_autoload_register(function (string $class): void {
 $settings = json_decode(getenv('FLEET'), true);
 $settings['client'] = [
     'nodes' => $settings['nodes'],
+    'user' => $settings['user'],
     'password' => $settings['password'] ?: null,
     'tls' => $settings['ca'] === '' ? null : ['cafile' => $settings['ca']],
     'discover' => $settings['discover'],
