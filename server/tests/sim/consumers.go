@@ -201,10 +201,10 @@ func (c *clients) disconnect(w *consumer) {
 	}
 }
 
-// mustReturn reports whether the end of a HELD connection must give a delivery back. One whose job was acknowledged has ended, even if a
+// mustReturn reports whether the end of a HELD connection must give a delivery back. One whose job was acknowledged or deleted has ended, even if a
 // separated node brings a copy later.
 func (c *clients) mustReturn(j *job, d *delivery) bool {
-	ended := j.ackSent && d.by.alive && !d.by.hasLive(d.id)
+	ended := j.over() && d.by.alive && !d.by.hasLive(d.id)
 	return c.hasLease(j, d) && !j.atMostOnce && !ended
 }
 

@@ -41,6 +41,9 @@ func TestAcknowledgedDeliveryNeedNotReturn(t *testing.T) {
 	require.True(t, s.clients.mustReturn(j, d))
 	j.ackSent = true
 	require.False(t, s.clients.mustReturn(j, d))
+	j.ackSent = false
+	j.deleted = true // as by FASTACK
+	require.False(t, s.clients.mustReturn(j, d))
 }
 
 func TestCrashMayUndoOnlyAnUnconfirmedBody(t *testing.T) {

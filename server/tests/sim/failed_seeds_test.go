@@ -84,6 +84,7 @@ var failedSeeds = []failedGroup{
 	{"a late refusal ended the handover of another node", Run, []uint64{1798944700000142}},
 	{"a holder began a takeover just after it had ignored the question of a rival", Run, []uint64{1798970000000434}},
 	{"the operator destroyed an isolated node, and expected a copy of its last job", onlyPart((*sim).operate), []uint64{1798970000000771}},
+	{"a delivery that FASTACK had ended was expected to return", withNodesOfSeed, []uint64{1798989973281996}},
 }
 
 func TestFailedSeeds(t *testing.T) {
@@ -93,6 +94,12 @@ func TestFailedSeeds(t *testing.T) {
 
 func onlyPart(part func(*sim)) func(Options) *Result {
 	return func(o Options) *Result { return runParts(o, part) }
+}
+
+// withNodesOfSeed lets the seed choose the number of nodes, as disqo-bench does.
+func withNodesOfSeed(o Options) *Result {
+	o.Nodes = 0
+	return Run(o)
 }
 
 func replayFailed(t *testing.T, groups []failedGroup) {
