@@ -3,7 +3,10 @@ package beanstalk
 import (
 	"encoding/json"
 	"slices"
+	"time"
 
+	"github.com/disqo/disqo/server/internal/fault"
+	"github.com/disqo/disqo/server/node/clock"
 	"github.com/disqo/disqo/server/resp"
 	"github.com/disqo/disqo/server/session"
 	"github.com/disqo/disqo/store/model"
@@ -21,6 +24,9 @@ type totals struct {
 	tubeCounts
 	Urgent, Ready, Reserved, Delayed, Buried, Waiting int
 
+	// Unsettled says that ready jobs of a failed node are changing their node, so the sum may miss them or have them twice.
+	Unsettled bool `json:",omitempty"`
+
 	// Only for all tubes.
 	Requests                                                  [numVerbs]int64
 	Connections, Producers, Workers, AllConnections, Timeouts int64
@@ -29,6 +35,7 @@ type totals struct {
 func (c *totals) add(o *totals) {
 	c.Tubes = append(c.Tubes, o.Tubes...)
 	c.tubeCounts.add(o.tubeCounts)
+	c.Unsettled = c.Unsettled || o.Unsettled
 	c.Urgent += o.Urgent
 	c.Ready += o.Ready
 	c.Waiting += o.Waiting
@@ -45,8 +52,8 @@ func (c *totals) add(o *totals) {
 	c.Timeouts += o.Timeouts
 }
 
-// collectTotals returns the numbers of the cluster for a tube, or with nil for all. If ok is false, it has replied.
-func collectTotals(s *session.Session, tube []byte) (sum totals, ok bool) {
+// askNodes adds up the numbers of all nodes.
+func askNodes(s *session.Session, tube []byte) (sum totals, err error) {
 	var answers []session.Answer
 	fanOut, err := s.BeginFanOut()
 	if err == nil {
@@ -60,9 +67,30 @@ func collectTotals(s *session.Session, tube []byte) (sum totals, ok bool) {
 	}
 	slices.Sort(sum.Tubes)
 	sum.Tubes = slices.Compact(sum.Tubes)
+	return sum, err
+}
+
+// How long statistics wait for a takeover, and how often they ask meanwhile.
+const (
+	settleWait  = 20 * time.Second
+	settlePause = 50 * time.Millisecond
+)
+
+const errUnsettled fault.Reply = "INCOMPLETE the jobs of a failed node are still being taken over; try again"
+
+// collectTotals returns the numbers of the cluster for a tube, or with nil for all. If ok is false, it has replied.
+func collectTotals(s *session.Session, tube []byte) (sum totals, ok bool) {
+	deadline := s.Node.Waits.DeadlineIn(settleWait)
+	sum, err := askNodes(s, tube)
+	for err == nil && sum.Unsettled && !deadline.Passed() && !s.Stopping() {
+		clock.ReceiveBy[struct{}](s.Node.Waits.DeadlineIn(settlePause), nil)
+		sum, err = askNodes(s, tube)
+	}
 	switch {
 	case err != nil:
 		s.Fail(err)
+	case sum.Unsettled:
+		s.Fail(errUnsettled)
 	case tube != nil && len(sum.Tubes) == 0:
 		s.Reply.BulkString(notFound)
 	default:
@@ -73,7 +101,7 @@ func collectTotals(s *session.Session, tube []byte) (sum totals, ok bool) {
 
 // answerTotals replies with the numbers of this node.
 func (sv *Service) answerTotals(s *session.Session, args [][]byte) {
-	var c totals
+	c := totals{Unsettled: s.Node.Recovery.MayFindJobs()}
 	if leads := string(args[1]) == s.Node.Self.ID(); len(args[2]) > 0 {
 		sv.addTube(s, &c, string(args[2]), leads)
 	} else {
@@ -108,7 +136,8 @@ func (sv *Service) addTube(s *session.Session, c *totals, name string, leads boo
 		return
 	}
 	in := s.Node.Queues.ClusterShare([]byte(name), leads)
-	one := totals{Urgent: in.Urgent, Ready: in.Queued, Waiting: in.Blocked, Reserved: in.Leased, Delayed: in.Delayed, Buried: in.Dead}
+	one := totals{Urgent: in.Urgent, Ready: in.Queued + in.Inherited, Waiting: in.Blocked, Reserved: in.Leased, Delayed: in.Delayed, Buried: in.Dead}
+	one.Unsettled = in.Unsettled
 	sv.mu.Lock()
 	if t := sv.tubes[name]; t != nil {
 		one.tubeCounts = *t

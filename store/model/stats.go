@@ -53,6 +53,8 @@ type GroupStat struct {
 // Inventory has the numbers of a queue's jobs by phase.
 type Inventory struct {
 	Queued, Urgent        int         // in the queue of this node; urgent jobs come before the default priority
+	Inherited             int         // queued at a node that is gone, and to be taken over by this one
+	Unsettled             bool        // such jobs are on their way into a queue
 	Leased, Delayed, Dead int         // that this node holds
 	Blocked               int         // consumers that wait here
 	Paused                bool        // the output

@@ -5,9 +5,9 @@ import (
 	"github.com/disqo/disqo/store/wire"
 )
 
-// A former leader passes the jobs of a queue with limits on one by one, and may stop before the last. Its successor can claim the rest only
-// when that node is gone. So claiming walks through the shards again until no job is missing. A copy may be outdated, so the wait also ends
-// when no more jobs arrive.
+// A former leader passes jobs under limits and elements that had a delay on one by one, and may stop before the last. Its successor can claim
+// the rest only when that node is gone. So claiming walks through the shards again until no job is missing. A copy may be outdated, so the wait
+// also ends when no more jobs arrive.
 
 // Times in milliseconds.
 const (

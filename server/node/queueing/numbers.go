@@ -100,7 +100,7 @@ func (qs *Queues) Inventory(name []byte) (in model.Inventory) {
 
 // ClusterShare counts those jobs of a queue that no other node counts.
 func (qs *Queues) ClusterShare(name []byte, leads bool) (in model.Inventory) {
-	qs.withAgenda(name).Read(func(s *store.Shard) { in = s.Queues.ClusterShare(qs.clock.Now(), name, leads) })
+	qs.withAgenda(name).Read(func(s *store.Shard) { in = s.ClusterShare(qs.clock.Now(), name, leads) })
 	return in
 }
 

@@ -232,8 +232,7 @@ func (g *Gathering) SendWanted(now unit.Millis, ids []jobid.ID, fx *model.Effect
 
 // QueueElements queues the elements of a stage of which the leader only holds a copy. Serve must follow the last call.
 //
-// missing counts the jobs of queues with limits that another node still has. If the leader served now, later jobs would overtake
-// them.
+// missing counts the needed jobs that another node still has. If the leader served now, later jobs would overtake them.
 func (g *Gathering) QueueElements(now unit.Millis, cursor *model.Cursor, stage wire.Stage, fx *model.Effects) (missing int) {
 	s := g.shard
 	if !s.Queues.HasLeaderJobs() || !s.Table.View().Role.Leads() {
@@ -246,7 +245,7 @@ func (g *Gathering) QueueElements(now unit.Millis, cursor *model.Cursor, stage w
 	}
 	for h := range s.Queues.WalkStage(stage, cursor) {
 		j := s.Table.Slot(h)
-		needed := g.isNeededUnderLimits(now, h)
+		needed := g.isNeeded(now, h)
 		switch {
 		case needed && s.isAbandoned(h) && !s.awaitsOwner(h):
 			s.Table.Copies(h).Mark(table.FlagUnclaimed)
@@ -265,14 +264,14 @@ func (g *Gathering) QueueElements(now unit.Millis, cursor *model.Cursor, stage w
 	return missing
 }
 
-// isNeededUnderLimits reports whether a new leader has only a copy of a job that belongs in a queue with limits. If the owner has failed,
-// the leader takes the job without asking its holders. Their offers have named all leases and acknowledgements, and none of them delivers
-// from that queue.
-func (g *Gathering) isNeededUnderLimits(now unit.Millis, h jobid.Handle) bool {
+// isNeeded reports whether a new leader has only a copy of a job that belongs in its queue, and that no offer leaves to it: a job under
+// limits, or an element whose delay is over. If the owner has failed, the leader takes the job without asking its holders. Their offers have
+// named all leases and acknowledgements, and none of them delivers from that queue.
+func (g *Gathering) isNeeded(now unit.Millis, h jobid.Handle) bool {
 	s := g.shard
 	j := s.Table.Slot(h)
 	switch {
-	case !s.Queues.JobQueue(j).Limited(), s.isGathered(h), s.Queues.RoleFor(s.Queues.JobQueue(j)) != model.Elect:
+	case !s.Queues.JobQueue(j).Limited() && !j.LeaderServes(), s.isGathered(h), s.Queues.RoleFor(s.Queues.JobQueue(j)) != model.Elect:
 		return false
 	case j.State() != table.CopyQueued, !s.Table.IsStandby(h), s.Table.IsRejoining(now), now >= j.Expires(), planted.Is(planted.NoTakeover):
 		return false

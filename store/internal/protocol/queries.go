@@ -25,6 +25,18 @@ func (s *Shard) Share(now unit.Millis, name []byte) wire.Share {
 	return share
 }
 
+// passingTime is how long after a takeover its jobs may still be on their way to the leader, in milliseconds.
+const passingTime = 2000
+
+// ClusterShare counts those jobs of a queue that no other node counts. Jobs move all the time, so only a takeover unsettles it.
+func (s *Shard) ClusterShare(now unit.Millis, name []byte, leads bool) model.Inventory {
+	in := s.Queues.ClusterShare(now, name, leads)
+	if in.Inherited > 0 || s.Takeover.hasQueuedSince(now-passingTime) {
+		in.Unsettled = s.Share(now, name).Moving
+	}
+	return in
+}
+
 // Page adds a page of a queue to an answer.
 func (s *Shard) Page(name []byte, p *wire.Page, answer *wire.SurveyReply) {
 	length := s.Queues.Len(name)

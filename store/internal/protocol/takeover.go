@@ -48,7 +48,8 @@ type Takeover struct {
 
 	lines     []*ownerlessLine // served in turn
 	byQueue   map[uint32]*ownerlessLine
-	questions []askedJob // oldest question first
+	questions []askedJob  // oldest question first
+	queuedAt  unit.Millis // when Complete last queued a job
 }
 
 const (
@@ -351,10 +352,13 @@ func (t *Takeover) Complete(now unit.Millis, n int, fx *model.Effects) (more boo
 		}
 		if j := s.Table.Slot(job.h); !s.isHeldByPause(job.h) && !s.leaveToOwner(now, job.h) {
 			s.timeIsUp(now, job.h, j, fx)
+			t.queuedAt = now
 		}
 	}
 	return due == n
 }
+
+func (t *Takeover) hasQueuedSince(at unit.Millis) bool { return t.queuedAt > at }
 
 // concerns reports whether this node may be about to queue jobs of a node that is gone.
 func (t *Takeover) concerns(q *queues.Queue) bool {

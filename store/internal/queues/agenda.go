@@ -166,6 +166,7 @@ func (s *Registry) Inventory(now unit.Millis, name []byte) (in model.Inventory) 
 		return in
 	}
 	in.Queued = s.Len(name)
+	in.Inherited = int(q.inherited.Queued)
 	in.Blocked = q.waiters.len
 	in.Paused = q.pause&model.PauseOut != 0
 	if q.live && q.jobs.urgent != nil {
