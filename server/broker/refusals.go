@@ -173,6 +173,9 @@ func (b *Broker) watchRefusals(now time.Time) {
 	case cause == admission.Disk:
 		b.Log.Error(refusalBegan+warning, "cause", cause.String(), "error", b.Node.AOF.Info().Full)
 	default:
+		if advice := b.Node.Admission.AdviceOnAcks(cause); advice != "" {
+			warning += ". " + advice
+		}
 		b.Log.Warn(refusalBegan+warning, "cause", cause.String(), "used", state.Used, "limit", state.Limit, "largest", b.largestQueues())
 	}
 }

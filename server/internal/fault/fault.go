@@ -89,8 +89,11 @@ func Of(err error) error {
 		owner ownercall.OwnersError
 		named *admission.Refusal
 		kept  *admission.LeftoversError
+		more  *admission.Advised
 	)
 	switch {
+	case errors.As(err, &more):
+		return Limit(strings.TrimSuffix(Text(more.Unwrap()), ".") + ". " + more.Advice)
 	case errors.As(err, &fault):
 		return fault
 	case errors.As(err, &limit):

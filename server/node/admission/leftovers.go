@@ -2,10 +2,9 @@ package admission
 
 import (
 	"fmt"
+	"strings"
 
 	"github.com/disqo/disqo/server/node/peers"
-	"github.com/disqo/disqo/store"
-	"github.com/disqo/disqo/store/model"
 )
 
 // A job that is moved or replaced gets a new id. Its old entry stays, without the body, until all its holders know. If one of them does not
@@ -40,7 +39,7 @@ func (g *Gate) AdmitLeftovers(queue []byte, bytes int64, class Class) error {
 		return nil
 	}
 	g.refusals[cause].Add(1)
-	return &LeftoversError{bytes: bytes}
+	return &LeftoversError{bytes: bytes, silent: g.peers.Names(g.peers.View().Silent())}
 }
 
 // checkLeftovers judges this node and each peer that answers, because those cannot refuse a move.
@@ -81,8 +80,7 @@ func (g *Gate) checkLeftoversAt(u usage, bytes int64, class Class) Cause {
 // hasAllowanceFor reports whether the leftovers of this node stay negligible with so many more bytes. Then they are not why memory is
 // short. So a node that has been away for long, and holds none of the present jobs, causes no refusals.
 func (g *Gate) hasAllowanceFor(bytes int64) bool {
-	kept := int64(g.shards.Counts().Jobs[model.ClassAcked]) * store.ReplacedCost
-	return kept+bytes <= allowanceOf(g.smallestLimit())
+	return g.keptAcks()+bytes <= allowanceOf(g.smallestLimit())
 }
 
 // smallestLimit returns the lowest maxmemory of this node and the peers that answer. One of them must have a limit.
@@ -100,10 +98,13 @@ func (g *Gate) smallestLimit() int64 {
 func allowanceOf(limit int64) int64 { return max(leastAllowance, limit/leastExtra) }
 
 // LeftoversError is the error of AdmitLeftovers. Its text is for clients.
-type LeftoversError struct{ bytes int64 }
+type LeftoversError struct {
+	bytes  int64
+	silent []string
+}
 
 func (e *LeftoversError) Error() string {
 	return fmt.Sprintf("a node does not answer, so the others must keep the old entries of moved or replaced jobs for it, and they have no room "+
-		"for %d more bytes; nothing was changed. Start that node or remove it with CLUSTER FORGET (see CLUSTER NODES), consume jobs, or raise maxmemory",
-		e.bytes)
+		"for %d more bytes; nothing was changed. Start that node or remove it with CLUSTER FORGET %s, consume jobs, or raise maxmemory",
+		e.bytes, strings.Join(e.silent, " and "))
 }

@@ -68,13 +68,13 @@ func (g *Gate) LimitFor(maxMemory int64) int64 {
 // Refusals returns how many changes were refused for a cause.
 func (g *Gate) Refusals(c Cause) uint64 { return g.refusals[c].Load() }
 
-// Refuse counts a refusal and returns its error. That is plain, or with maxmemory-fair a *Refusal.
+// Refuse counts a refusal and returns its error. That is plain, or with maxmemory-fair a *Refusal. Either may be *Advised.
 func (g *Gate) Refuse(cause Cause, queue []byte, plain error) error {
 	g.refusals[cause].Add(1)
 	if !g.fair.Load() || queue == nil {
-		return plain
+		return g.advise(cause, plain)
 	}
-	return &Refusal{cause: cause, queue: string(queue), usage: g.usageOf(queue), occupant: g.largestOccupant(), plain: plain}
+	return g.advise(cause, &Refusal{cause: cause, queue: string(queue), usage: g.usageOf(queue), occupant: g.largestOccupant(), plain: plain})
 }
 
 // CountDisk returns err, and counts it if it says that the disk is full.
@@ -97,7 +97,8 @@ func (g *Gate) RefuseForCopies(queue []byte, plain error) error {
 	if !short || len(queue) == 0 {
 		return plain
 	}
-	return &Refusal{cause: Peers, queue: string(queue), occupant: g.largestOccupant(), plain: plain} // what the queue holds here explains nothing
+	// What the queue holds here explains nothing.
+	return g.advise(Peers, &Refusal{cause: Peers, queue: string(queue), occupant: g.largestOccupant(), plain: plain})
 }
 
 // CountLeader counts a forwarded command that got an OOM error, if the leader is full.

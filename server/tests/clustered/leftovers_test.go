@@ -6,6 +6,7 @@ import (
 	"strconv"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
@@ -26,7 +27,7 @@ func withBacklog(t *testing.T, add func(i string) []string) *testCluster {
 	at := s.leader()
 	s.nodes[0], s.nodes[at] = s.nodes[at], s.nodes[0]
 	s.c[0], s.c[at] = s.c[at], s.c[0]
-	require.NotContains(t, forBacklog(s.c[0], add), "-")
+	require.NotRegexp(t, "(?m)^-", forBacklog(s.c[0], add))
 	s.eventually("all have copies", func() bool {
 		return !slices.ContainsFunc(s.c, func(c *servertest.Client) bool { return c.InfoNumber("registered_jobs") < shortElements })
 	})
@@ -150,4 +151,47 @@ func TestLargeTransactionAtAFollower(t *testing.T) {
 		require.Len(t, replies[len(replies)-1], 41)
 		require.True(t, string(servertest.Command(bodies...)) == leader.Do("LRANGE", "list", "0", "-1"))
 	})
+}
+
+// The acknowledgements of a finished backlog fill the memory. Each refusal names the command that frees it.
+func TestRefusalNamesTheNodeToForget(t *testing.T) {
+	t.Parallel()
+	for _, setup := range []string{"replaced yes", "replaced no", "down yes", "down no"} {
+		servertest.RunVirtual(t, setup, func(t *testing.T) {
+			fate, fair, _ := strings.Cut(setup, " ")
+			s := withBacklog(t, func(string) []string { return []string{"ADDJOB", "large", "x", "0"} })
+			remedy := "CLUSTER FORGET " + s.ids[2]
+			s.nodes[2].Kill(t)
+			running := s.c[:2]
+			if fate == "replaced" {
+				s.nodes[2].Dir = t.TempDir()
+				s.restart(2, "--join", s.nodes[0].Addr)
+				running = s.c
+				awaitCanStop(t, s.c[2])
+			}
+			jobs := servertest.DecodeJobs(t, s.c[0].Do("GETJOB", "COUNT", strconv.Itoa(shortElements), "FROM", "large"))
+			servertest.Each(s.c[0], jobs, func(j servertest.Job) []string { return []string{"ACKJOB", j.ID} })
+			time.Sleep(settleTime)
+			for _, c := range running {
+				c.ConfigSet("maxmemory-fair", fair)
+			}
+			fillTo(s.c[0], 80)
+			fillTo(s.c[1], 80)
+			time.Sleep(2 * settleTime)
+			for _, c := range running {
+				for _, refusal := range []string{c.Do("ADDJOB", "large", "x", "0"), c.Do("RPUSH", "list", "x")} {
+					require.Regexp(t, "^-(OOM|NOREPL) .*"+remedy, refusal)
+					require.NotContains(t, refusal, "unfinished")
+				}
+			}
+			require.Contains(t, s.nodes[0].Log.String(), remedy)
+
+			s.c[0].Expect("OK", remedy)
+			time.Sleep(3 * settleTime)
+			for _, c := range running {
+				require.Zero(t, c.InfoNumber("registered_jobs"))
+			}
+			s.c[0].Job("large", "x")
+		})
+	}
 }
