@@ -3,6 +3,8 @@ package audit
 import (
 	"bytes"
 	"fmt"
+	"iter"
+	"maps"
 	"slices"
 	"strconv"
 	"strings"
@@ -48,7 +50,7 @@ var rules = map[string]*Rule{
 	"expireat":         {Name: "EXPIREAT", counts: "keys deleted", routine: true, when: expiresBy(time.Time.Unix)},
 	"pexpireat":        {Name: "PEXPIREAT", counts: "keys deleted", routine: true, when: expiresBy(time.Time.UnixMilli)},
 	"rename":           {Name: "RENAME"},
-	"lrem":             {Name: "LREM", counts: "elements deleted", routine: true, acks: true},
+	"lrem":             {Name: "LREM", counts: "elements deleted", routine: true, acks: true, hides: isRemovedElement},
 	"ltrim":            {Name: "LTRIM"},
 	"zremrangebyrank":  {Name: "ZREMRANGEBYRANK", counts: "members deleted", routine: true},
 	"zremrangebyscore": {Name: "ZREMRANGEBYSCORE", counts: "members deleted", routine: true},
@@ -66,6 +68,9 @@ var rules = map[string]*Rule{
 
 // RuleFor returns the rule of a command, or nil if it is never logged.
 func RuleFor(command string) *Rule { return rules[command] }
+
+// Commands returns the names of the commands that have a rule.
+func Commands() iter.Seq[string] { return maps.Keys(rules) }
 
 func isOneOf(word []byte, names ...string) bool {
 	return slices.ContainsFunc(names, func(name string) bool { return arg.Is(word, name) })
@@ -115,6 +120,8 @@ func isImportedChunk(args [][]byte, i int) bool {
 
 func isScheduledBody(_ [][]byte, i int) bool { return i == 4 }
 
+func isRemovedElement(_ [][]byte, i int) bool { return i == 3 }
+
 func isPasswordRule(args [][]byte, i int) bool { return bytes.ContainsAny(args[i], "><#!") }
 
 func isSecretValue(args [][]byte, i int) bool {
@@ -126,8 +133,8 @@ func (r *Rule) Covers(args [][]byte) bool { return r != nil && (r.when == nil ||
 
 // Skips reports whether a reply needs no line. If a command with secrets is refused, they may be in any of its words, or in the error.
 func (r *Rule) Skips(reply []byte) bool {
-	if r.hides != nil {
-		return bytes.HasPrefix(reply, []byte("-"))
+	if r.hides != nil && bytes.HasPrefix(reply, []byte("-")) {
+		return true
 	}
 	if r.acks && string(reply) == ":1\r\n" {
 		return true
