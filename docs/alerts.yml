@@ -76,9 +76,16 @@ groups:
       # Workers may be connected to any node, so deliveries of all nodes count. One that was
       # returned reached nobody; it weighs a quarter more, as increase() is an estimate.
       # The bindings of Celery are jobs that stay queued, and a slow RATE is no fault.
+      # Jobs that REPLACE keeps renewing stay young, so a queue that is never empty counts too.
       - alert: DisqoBacklogWithoutConsumers
         expr: |
-          disqo_queue_oldest_job_age_seconds{queue!~".*_kombu[.]binding[.].*"} > 600
+          (
+            disqo_queue_oldest_job_age_seconds{queue!~".*_kombu[.]binding[.].*"} > 600
+            or
+            disqo_queue_oldest_job_age_seconds{queue!~".*_kombu[.]binding[.].*"}
+            and disqo_queue_oldest_job_age_seconds offset 10m
+            and min_over_time(disqo_queue_oldest_job_age_seconds[10m]) > 0
+          )
           unless on (job, queue)
           sum by (job, queue) (
             increase(disqo_queue_job_events_total{event="delivered"}[10m])

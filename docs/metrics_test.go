@@ -122,6 +122,16 @@ func TestBacklogAlert(t *testing.T) {
 		p.fires()
 		p.check()
 	})
+	t.Run("the only job is replaced again and again", func(t *testing.T) {
+		t.Parallel()
+		_, _, p := start(t, 0, "")
+		p.add(`disqo_queue_oldest_job_age_seconds{queue="mail"}`, int(17*time.Minute/scrapeEvery), func(int) string { return "30" })
+		p.pass(9 * time.Minute)
+		p.fires()
+		p.pass(8 * time.Minute)
+		p.fires(backlog)
+		p.check()
+	})
 	t.Run("consumers are busy whenever somebody looks", func(t *testing.T) {
 		t.Parallel()
 		_, c, p := start(t, 20, "x")

@@ -126,6 +126,57 @@ func TestReplacementIsKept(t *testing.T) {
 	}
 }
 
+// requireAge checks for how many seconds a job of q has been due, as a worker works that out, and the age that its queue reports.
+func requireAge(t *testing.T, c *servertest.Client, id string, seconds int) {
+	t.Helper()
+	job := c.Fields("SHOW", id)
+	due := time.Unix(job["delay"].(int64), job["ctime"].(int64))
+	require.InDelta(t, seconds, time.Since(due).Seconds(), 2)
+	require.InDelta(t, seconds, c.Fields("QSTAT", "q", "FULL")["oldest-age"], 2)
+}
+
+func TestReplacementHasItsOwnAge(t *testing.T) {
+	t.Parallel()
+	for name, options := range map[string]struct{ old, fresh string }{
+		"delayed":  {"DELAY 5000", ""},
+		"queued":   {"", "PRIORITY 1"},
+		"soon":     {"DELAY 5000", "DELAY 1"},
+		"MAXDELAY": {"DELAY 5000", "DELAY 100 MAXDELAY 5"},
+	} {
+		servertest.RunVirtual(t, name, func(t *testing.T) {
+			nodes := servertest.Cluster(t, 2, "--profile", "production")
+			c := nodes[0].Dial(t)
+			replace(c, "old", strings.Fields(options.old)...)
+			time.Sleep(30 * time.Second)
+			id := replace(nodes[1].Dial(t), "new", strings.Fields(options.fresh)...)
+			time.Sleep(5 * time.Second)
+			requireAge(t, c, id, 5)
+
+			imported := servertest.Start(t, "--profile", "production")
+			require.Equal(t, "a", outcomeLetters(t, imported.Dial(t), sectionLines(t, c, "JOBS")))
+			requireAge(t, imported.Dial(t), id, 5)
+			imported.Kill(t)
+			requireAge(t, imported.Restart(t).Dial(t), id, 5)
+
+			nodes[1].Kill(t)
+			time.Sleep(5 * time.Second)
+			requireAge(t, c, id, 10)
+		})
+	}
+}
+
+func TestReplacementHidesNoOlderJob(t *testing.T) {
+	servertest.Virtual(t, func(t *testing.T) {
+		c := servertest.Start(t).Dial(t)
+		replace(c, "old")
+		time.Sleep(10 * time.Second)
+		c.Job("q", "other")
+		time.Sleep(20 * time.Second)
+		replace(c, "new")
+		require.InDelta(t, 20, c.Fields("QSTAT", "q", "FULL")["oldest-age"], 1)
+	})
+}
+
 func TestReplaceIsRefused(t *testing.T) {
 	t.Parallel()
 	srv := servertest.Start(t)

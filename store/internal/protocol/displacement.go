@@ -82,7 +82,8 @@ func (r *succession) ids() []jobid.ID {
 }
 
 // inherit gives the job of a claim the place of its oldest predecessor that waits, so that a busy key does not starve in a backlog. MAXDELAY
-// counts from there, too.
+// counts from there, too. The job's delay spans the time from that place until it is due, even if that is now: other holders and workers
+// add the two.
 func (k *Claims) inherit(now unit.Millis, c *claim) {
 	s := k.shard
 	spec := &c.spec
@@ -103,16 +104,16 @@ func (k *Claims) inherit(now unit.Millis, c *claim) {
 	if spec.HasMaxDelay {
 		due = min(due, since+unit.Millis(spec.MaxDelay)*1000)
 	}
-	spec.Delay = 0
-	if due > now { // the other holders count the delay from the creation time
-		spec.Delay = uint32(min((due-since+999)/1000, model.Forever-1))
+	delay := (due - since + 999) / 1000
+	if due <= now {
+		delay = (now - since) / 1000
+		due = 0 // it is queued at once
 	}
+	spec.Delay = uint32(min(delay, model.Forever-1))
 	spec.Place = func(h jobid.Handle) {
 		j := s.Table.Slot(h)
 		j.PlaceAt(min(oldest+1, j.Created()))
-		if due > now {
-			j.Retime(due)
-		}
+		j.Retime(due)
 	}
 }
 

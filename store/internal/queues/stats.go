@@ -2,7 +2,9 @@ package queues
 
 import (
 	"cmp"
+	"math"
 
+	"github.com/disqo/disqo/store/internal/line"
 	"github.com/disqo/disqo/store/internal/table"
 	"github.com/disqo/disqo/store/jobid"
 	"github.com/disqo/disqo/store/model"
@@ -131,8 +133,8 @@ func (s *Registry) stat(now unit.Millis, q *Queue) model.QueueStat {
 	}
 	if q.jobs != nil {
 		st.Len = q.jobs.Len()
-		if h, ok := q.jobs.oldest(); ok && !st.Sorted { // a member may be meant to wait
-			st.Oldest = s.unmirroredPlace(h)
+		if st.Len > q.jobs.members && !st.Sorted { // a member may be meant to wait
+			st.Oldest = min(s.oldestIn(q.jobs.usual), s.oldestIn(q.jobs.special))
 		}
 	}
 	if q.supply != nil {
@@ -172,6 +174,37 @@ func (s *Registry) ScanQueueMemory(pos int64, n int, yield func(model.QueueMemor
 		}
 	}
 	return -1, visited
+}
+
+// replacementsMax is how many replacements at the head of a line oldestIn looks at.
+const replacementsMax = 256
+
+// oldestIn returns the earliest time from which the age of a job in a line counts. The line is ordered by place, and may be nil. A replacement
+// has the place of its predecessor, but not its age, so older jobs may stand behind it.
+func (s *Registry) oldestIn(l *line.Line) unit.Nanos {
+	oldest := unit.Nanos(math.MaxInt64)
+	if l == nil {
+		return oldest
+	}
+	left := replacementsMax
+	for h := range l.Scan {
+		if !s.mayBeReplacement(h) {
+			return min(oldest, s.unmirroredPlace(h))
+		}
+		due := s.table.ToClusterTime(s.table.EndOfDelay(s.table.Slot(h))).Nanos()
+		oldest = min(oldest, max(s.table.PlaceOf(h), min(due, s.table.Added(h)))) // after an import, only due is still known
+		left--
+		if left == 0 {
+			break
+		}
+	}
+	return oldest
+}
+
+// mayBeReplacement reports whether a job looks as if REPLACE has given it an earlier place. So does an imported one with a key and a delay.
+func (s *Registry) mayBeReplacement(h jobid.Handle) bool {
+	j := s.table.Slot(h)
+	return j.HasDelay() && s.table.Added(h) > j.Created() && s.table.Keys().Of(*j.ID()) != nil
 }
 
 // unmirroredPlace returns the time from which the age of a job counts. An element that an import has mirrored would seem years old.

@@ -42,7 +42,7 @@ func (s *Registry) BeginDelivery(now unit.Millis, q *Queue, h jobid.Handle, j *t
 	case wasDelivered && j.Retry() > 0:
 		queuedAt = j.Due() - j.RetryMillis()
 	case j.HasDelay():
-		queuedAt += unit.Millis(s.table.JobView(h).Delay) * 1000
+		queuedAt = max(queuedAt, s.table.EndOfDelay(j))
 	}
 	q.times.Waiting.Add(queuedAt, now)
 }
