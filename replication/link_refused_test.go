@@ -66,6 +66,53 @@ func TestRefusedLastsUntilTheNextLink(t *testing.T) {
 	})
 }
 
+// failingConn fails each read with an error once that is set.
+type failingConn struct {
+	net.Conn
+	failure *atomic.Pointer[error]
+}
+
+func (c failingConn) Read(b []byte) (int, error) {
+	n, err := c.Conn.Read(b)
+	if failure := c.failure.Load(); failure != nil {
+		return 0, *failure
+	}
+	return n, err
+}
+
+func TestOnlyAnOrderlyEndCountsAsClosed(t *testing.T) {
+	t.Parallel()
+	for end, closed := range map[error]bool{io.EOF: true, syscall.ECONNRESET: false} {
+		synctest.Test(t, func(t *testing.T) {
+			n := &testNet{}
+			var failure atomic.Pointer[error]
+			var unreachable atomic.Bool
+			b := n.add(t, 2, nil)
+			a := n.add(t, 1, func(o *Options) {
+				o.Dial = func(ctx context.Context, id nodeset.ID) (net.Conn, error) {
+					switch {
+					case unreachable.Load():
+						return nil, &net.OpError{Op: "dial", Err: context.DeadlineExceeded}
+					case failure.Load() != nil:
+						return nil, &net.OpError{Op: "dial", Err: syscall.ECONNREFUSED}
+					}
+					nc, err := n.dial(ctx, id)
+					return failingConn{nc, &failure}, err
+				}
+			})
+			a.links.SetPeers([]nodeset.ID{b.id})
+			time.Sleep(time.Second)
+			failure.Store(&end)
+			time.Sleep(2 * maxBackoff)
+			require.Equal(t, closed, a.links.State(b.id).ClosedAt != 0, end)
+
+			unreachable.Store(true)
+			time.Sleep(2 * maxBackoff)
+			require.Zero(t, a.links.State(b.id).ClosedAt)
+		})
+	}
+}
+
 func TestProxyThatHangsUpIsARefusal(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
