@@ -231,6 +231,27 @@ func TestNodeThatReturnsAgreesAboutFailuresAndExpiry(t *testing.T) {
 	})
 }
 
+func TestFinishedJobShowsThePriorityThatANodeHasMissed(t *testing.T) {
+	servertest.Virtual(t, func(t *testing.T) {
+		s := productionCluster(t, 3)
+		var ids []string
+		for range 30 { // each job ranks its holders differently
+			ids = append(ids, s.c[1].Job("q", "a", "KEEP", "600"))
+		}
+		s.c[1].Expect("30", "BURY "+strings.Join(ids, " "))
+		time.Sleep(settleTime)
+		s.nodes[0].Stop(t)
+		for _, id := range ids {
+			s.c[1].Expect("1 1", "PROMOTE "+id, "DELJOB "+id)
+		}
+		s.restart(0)
+		time.Sleep(5 * time.Second)
+		for _, id := range ids {
+			require.EqualValues(t, 0, s.c[1].Fields("SHOW", id, "FULL")["priority"])
+		}
+	})
+}
+
 func TestHTTPAnswersAsUsualWhileANodeIsDown(t *testing.T) {
 	servertest.Virtual(t, func(t *testing.T) {
 		s := productionCluster(t, 3, "--http-port", "7780")

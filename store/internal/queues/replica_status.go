@@ -13,7 +13,7 @@ func (s *Registry) Replica(id *jobid.ID) (*model.Job, model.ReplicaStatus, bool)
 	if f := s.table.Finished().Find(id); f != nil {
 		// A holder that was down has kept the job as it last knew it, so the one that has seen most of its life counts.
 		seen := model.ReplicaStatus{State: model.Finished, Own: true, Generation: f.Attributes.Generation}
-		seen.Number = uint32(f.Counts.Nacks) + uint32(f.Counts.Redeliveries)
+		seen.Number = uint32(f.Counts.Nacks) + uint32(f.Counts.Redeliveries) + uint32(f.Attributes.PriorityChanges)
 		return s.table.FinishedView(f), seen, true
 	}
 	j, ok := s.Get(id)
