@@ -22,6 +22,7 @@ data:
     include secret.conf
     # Recommended for a new cluster: see docs/reference/configuration.md.
     #profile production
+    #cluster-require-majority yes
     dir /data
     port 7711
     http-port 8711
