@@ -48,7 +48,7 @@ func (s *Registry) SetPending(h jobid.Handle, to nodeset.Set) {
 func (s *Registry) setNodes(h jobid.Handle, c *table.Copies, holders, pending nodeset.Set) {
 	s.table.StoreHolders(h, c, holders, pending)
 	s.recountDead(h)
-	s.recountCopies(h)
+	s.recountCopies(h, c)
 }
 
 // Confirm notes that a holder of a job has answered, so it is no longer pending.

@@ -21,58 +21,57 @@ type scarceCounts [model.ScarceCopies]int32
 
 // startCounting adds a new job to the counts.
 func (s *Registry) startCounting(h jobid.Handle, j *table.Slot) {
-	if c := s.table.Copies(h); c != nil && c.Is(table.FlagSpreading) {
-		s.ExpectCopies(h, int(c.Sync()))
-	} else {
-		s.countAs(j, s.table.Counted(h), table.CopyCount{Copies: s.existingCopies(h, j)})
+	c := s.table.Copies(h)
+	expected := 0
+	if c != nil && c.Is(table.FlagSpreading) {
+		expected = int(c.Sync())
 	}
+	s.countCopies(h, j, c, expected)
 }
 
 // ExpectCopies counts a job with at least n copies, until it has had so many. That is right while no client can miss the job: it is not
 // confirmed yet, or the other nodes have it in the list from which it was moved. With 0, only the copies that exist count.
 func (s *Registry) ExpectCopies(h jobid.Handle, n int) {
-	j := s.table.Slot(h)
-	expected := uint8(min(n, ample))
-	existing := s.existingCopies(h, j)
-	s.countAs(j, s.table.Counted(h), table.CopyCount{Copies: max(existing, expected), Expected: existing < expected})
+	s.countCopies(h, s.table.Slot(h), s.table.Copies(h), n)
 }
 
 // recountCopies is called when the holders of a job have changed.
-func (s *Registry) recountCopies(h jobid.Handle) {
+func (s *Registry) recountCopies(h jobid.Handle, c *table.Copies) {
 	switch counted := s.table.Counted(h); {
 	case counted.Expected:
-		s.ExpectCopies(h, int(counted.Copies))
+		s.countCopies(h, s.table.Slot(h), c, int(counted.Copies))
 	case counted.Copies > 0:
-		s.ExpectCopies(h, 0)
+		s.countCopies(h, s.table.Slot(h), c, 0)
 	}
 }
 
 // stopCounting takes a job out of the counts, because it has ended.
 func (s *Registry) stopCounting(h jobid.Handle, j *table.Slot) {
-	s.countAs(j, s.table.Counted(h), table.CopyCount{})
+	counted := s.table.Counted(h)
+	s.countScarce(j, counted.Copies, -1)
+	*counted = table.CopyCount{}
 }
 
-// existingCopies returns how many members are known to hold a job, up to ample. It returns 0 if the job is acknowledged.
-func (s *Registry) existingCopies(h jobid.Handle, j *table.Slot) uint8 {
+// countCopies counts a job with the members that are known to hold it, or with the expected copies if those are more. c may be nil.
+func (s *Registry) countCopies(h jobid.Handle, j *table.Slot, c *table.Copies, expected int) {
+	var existing int
 	switch {
 	case j.State() == table.StateAcked:
-		return 0
-	case j.Retry() == 0, s.table.Copies(h) == nil:
-		return 1
+	case j.Retry() == 0, c == nil:
+		existing = 1
 	case planted.Is(planted.WantedCopies):
-		return uint8(min(j.Repl(), ample))
+		existing = int(j.Repl())
+	default:
+		existing = max(1, s.table.NumConfirmed(h, c))
 	}
-	copies := s.table.Confirmed(h).And(s.table.View().Members()).Len()
-	if copies == 0 || !s.table.IsExternal(h) {
-		copies++
+	copies := uint8(min(max(existing, expected), ample))
+	counted := s.table.Counted(h)
+	counted.Expected = existing < int(copies)
+	if copies != counted.Copies {
+		s.countScarce(j, counted.Copies, -1)
+		s.countScarce(j, copies, 1)
+		counted.Copies = copies
 	}
-	return uint8(min(copies, ample))
-}
-
-func (s *Registry) countAs(j *table.Slot, counted *table.CopyCount, to table.CopyCount) {
-	s.countScarce(j, counted.Copies, -1)
-	*counted = to
-	s.countScarce(j, to.Copies, 1)
 }
 
 func (s *Registry) countScarce(j *table.Slot, copies uint8, n int32) {

@@ -1,6 +1,8 @@
 package table
 
 import (
+	"math/bits"
+
 	"github.com/disqo/disqo/store/jobid"
 	"github.com/disqo/disqo/store/nodeset"
 	"github.com/disqo/disqo/store/unit"
@@ -201,6 +203,21 @@ func (s *Table) Pending(h jobid.Handle) nodeset.Set {
 func (s *Table) Confirmed(h jobid.Handle) nodeset.Set {
 	holders, pending := s.HoldersAndPending(h)
 	return holders.Minus(pending)
+}
+
+// NumConfirmed returns how many members have confirmed a copy of a job. This node counts unless the job is external.
+func (s *Table) NumConfirmed(h jobid.Handle, c *Copies) (n int) {
+	if c.flags&flagWide == 0 { // it runs for each copy of each job, and sets would cost several times as much
+		known, _ := s.View().Known.Parts()
+		replaced, _ := s.View().Replaced.Parts()
+		n = bits.OnesCount64(c.holders &^ c.pending & known &^ replaced)
+	} else {
+		n = s.Confirmed(h).And(s.View().Members()).Len()
+	}
+	if c.flags&FlagExternal == 0 {
+		n++
+	}
+	return n
 }
 
 // Sent returns the pending holders of a job whose answer to a copy is still to come; see protocol/sending.go.
