@@ -67,7 +67,7 @@ func Explain(w io.Writer, o Options, timeout time.Duration) {
 	for _, i := range o.Only {
 		fmt.Fprintf(w, "%6d  %v\n", i, plan[i])
 	}
-	repeat := fmt.Sprintf("go test %s./server/tests/sim -run '^TestSeed$' -v -sim.seed %d -sim.nodes %d -sim.time %v -sim.only %s",
+	repeat := fmt.Sprintf("go test -tags %s ./server/tests/sim -run '^TestSeed$' -v -sim.seed %d -sim.nodes %d -sim.time %v -sim.only %s",
 		buildTags(), o.Seed, r.Nodes, o.span(), ranges(o.Only))
 	if r.Failure.Job > 0 {
 		fmt.Fprintf(w, "\nhistory of job %d:\n", r.Failure.Job)
@@ -87,7 +87,7 @@ func explainComparison(w io.Writer, o Options) {
 		return
 	}
 	fmt.Fprintf(w, "seed %d, commit %s: %v\n\n", o.Seed, Commit(), failure)
-	fmt.Fprintf(w, "repeat with: go test %s./server/tests/sim -run TestOneNodeIsTheModel -sim.seed %d -sim.count 1 -sim.job -1\n", buildTags(), o.Seed)
+	fmt.Fprintf(w, "repeat with: go test -tags %s ./server/tests/sim -run TestOneNodeIsTheModel -sim.seed %d -sim.count 1 -sim.job -1\n", buildTags(), o.Seed)
 }
 
 // ranges writes ascending numbers in the form 1-3,7.
@@ -129,16 +129,16 @@ func ParseSteps(text string) (list []int, err error) {
 	return list, nil
 }
 
-// buildTags returns the option -tags with which this program was built, or "".
+// buildTags returns the tags with which this program was built, and integration, which some tests need.
 func buildTags() string {
 	if info, ok := debug.ReadBuildInfo(); ok {
 		for _, s := range info.Settings {
 			if s.Key == "-tags" {
-				return "-tags " + s.Value + " "
+				return "integration," + s.Value
 			}
 		}
 	}
-	return ""
+	return "integration"
 }
 
 // Commit returns the commit from which this program was built, or "unknown".
