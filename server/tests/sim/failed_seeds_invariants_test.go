@@ -16,6 +16,7 @@ var failedWithInvariants = []failedGroup{
 	{"an ADDJOB failed after a move of its job", Run, []uint64{1798791000000184}},
 	{"the leader asked twice for a job of a former list", Run, []uint64{1798791000000507}},
 	{"a holder of a dead job stayed pending", Run, []uint64{1798791000000826}},
+	{"the record of a job from a killed node held up a claim for a minute", runComparison, []uint64{94}},
 }
 
 func TestFailedSeedsWithInvariants(t *testing.T) {

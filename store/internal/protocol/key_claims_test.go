@@ -251,6 +251,24 @@ func TestKeyOfAJobThatHasJustLeft(t *testing.T) {
 	}
 }
 
+// The receipt for an at-most-once job never comes, because its receiver has died. The giver remembers that job for a minute.
+func TestKeyOfAJobWhoseReceiverHasDied(t *testing.T) {
+	t.Parallel()
+	m := storetest.NewMesh(t, 3)
+	giver := m.Nodes[1]
+	sp := m.Unique("a", 1, 0)
+	sp.ID = giver.NewID("q", true)
+	sp.Retry = 0
+	giver.AddUnique(sp)
+	m.Pass(20)
+	giver.Apply(func(s *protocol.Shard) { protocol.HandOverFirst(s, m.Now, s.Queues.Lookup([]byte("q")), 2, &giver.Fx) })
+	m.Kill(2)
+	next := m.Unique("a", 1, 0)
+	answer := m.Nodes[0].AddUnique(next)
+	m.Pass(6000)
+	require.Equal(t, next.ID, answer())
+}
+
 // An at-most-once job is done at another node before the node that gave it away has the receipt.
 func TestKeyOfAJobThatIsDoneBeforeItsReceipt(t *testing.T) {
 	t.Parallel()

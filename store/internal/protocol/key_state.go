@@ -12,6 +12,10 @@ import (
 
 // Each holder of a job knows its key. This file says what a node knows of a key, and keeps that in step with its jobs.
 
+// receiptWait is how long an at-most-once job that is between two nodes holds up claims for its key, in milliseconds. After that, the other
+// node has failed or speaks for the job itself.
+const receiptWait = 5000
+
 // keyState returns what this node knows about a key, without the job but.
 func (s *Shard) keyState(now unit.Millis, name unique.Name, but jobid.ID) (k unique.Answers) {
 	var latest unit.Millis
@@ -34,7 +38,7 @@ func (s *Shard) keyState(now unit.Millis, name unique.Name, but jobid.ID) (k uni
 			}
 		case s.Table.Lives(&o.ID) && s.diedOfExpiry(s.Table.Handle(&o.ID)): // only FOR has kept the key beyond the TTL
 		case s.Table.Lives(&o.ID) && s.Table.HandedOver(s.Table.Handle(&o.ID)): // its receiver may have done it, and does not tell this node
-			k.Busy = true
+			k.Busy = k.Busy || now < s.Table.HandedOverAt(s.Table.Handle(&o.ID))+receiptWait
 		default:
 			k.Taken = append(k.Taken, o.ID)
 		}

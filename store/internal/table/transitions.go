@@ -281,6 +281,9 @@ func (s *Table) BecomeDead(h jobid.Handle) {
 // MovedLasts is after how many milliseconds a node forgets an at-most-once job that it has given away.
 const MovedLasts = 60_000
 
+// HandedOverAt returns when BecomeMoved was called for a job that is HandedOver.
+func (s *Table) HandedOverAt(h jobid.Handle) unit.Millis { return s.Copies(h).actAt - MovedLasts }
+
 // BecomeAcked ends a job, and drops its body, attributes and token. A successor that is not zero takes the place of the body.
 // The record of the job must be released.
 func (s *Table) BecomeAcked(h jobid.Handle, j *Slot, successor *jobid.ID) {
