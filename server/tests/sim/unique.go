@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/disqo/disqo/store"
 	"github.com/disqo/disqo/store/jobid"
 	"github.com/disqo/disqo/store/model"
 	"github.com/disqo/disqo/store/unit"
@@ -107,6 +108,28 @@ func (c *clients) lives(j *job) (live bool) {
 	return live
 }
 
+// transitTime is how long an at-most-once job keeps its key between two nodes.
+const transitTime = 5 * second
+
+// isLostInTransit reports whether the running nodes have only old records that another node has an at-most-once job. None will deliver it.
+func isLostInTransit(j *job) bool {
+	for _, holder := range j.holders {
+		p := holder.p
+		if !p.alive || !p.get(j, func(*model.Job) {}) {
+			continue
+		}
+		isOldRecord := false
+		p.node.Shards.ByHash(j.id.Hash()).Read(func(s *store.Shard) {
+			h := s.Table.Handle(&j.id)
+			isOldRecord = h != 0 && s.Table.HandedOver(h) && p.clock() >= s.Table.HandedOverAt(h)+transitTime
+		})
+		if !isOldRecord {
+			return false
+		}
+	}
+	return true
+}
+
 // over reports whether a client has ended a job. In a partition, the other side may not know or accept that.
 func (j *job) over() bool { return j.ackSent || j.deleted }
 
@@ -120,7 +143,7 @@ func (c *clients) checkOnlyOne(j *job) {
 	}
 	j.keyWait = c.s.now - j.added
 	for _, o := range c.byKey[j.key] {
-		if o == j || o.key == "" || !o.answered || o.over() || j.over() || !c.lives(o) {
+		if o == j || o.key == "" || !o.answered || o.over() || j.over() || !c.lives(o) || isLostInTransit(o) {
 			continue
 		}
 		if c.s.violates("unique", j, true, c.mayMissKey(j, o)) {
