@@ -12,6 +12,7 @@ import (
 
 	"github.com/disqo/disqo/aof"
 	"github.com/disqo/disqo/aof/memfs"
+	"github.com/disqo/disqo/server/tests/seed"
 )
 
 // madeBackup is a backup of a crash test.
@@ -92,7 +93,7 @@ func testCrashBackups(t *testing.T, d depth) {
 	for _, policy := range []aof.Policy{aof.Always, aof.EverySec} {
 		t.Run(policy.String(), func(t *testing.T) {
 			t.Parallel()
-			c := &backupRun{crashRun: newCrashRun(policy, seeded(t))}
+			c := &backupRun{crashRun: newCrashRun(policy, seed.Of(t))}
 			c.weights = weights{reclaim: 150, rotate: 100, restart: 40, epoch: 10, off: 5}
 			c.randomStates = d.of(1, 1, 10)
 			c.hook = c.crashHook

@@ -11,6 +11,7 @@ import (
 
 	"github.com/disqo/disqo/aof"
 	"github.com/disqo/disqo/aof/memfs"
+	"github.com/disqo/disqo/server/tests/seed"
 )
 
 // script is the whole life of a log: appending, reclaiming, restarts, an image, and the end. It stops at the
@@ -51,7 +52,7 @@ func testFailingOperations(t *testing.T, d depth) {
 		for _, policy := range []aof.Policy{aof.Always, aof.EverySec} {
 			t.Run(fmt.Sprint(name, " ", policy), func(t *testing.T) {
 				t.Parallel()
-				s := seeded(t)
+				s := seed.Of(t)
 				runs := 0
 				fatal := 0
 				full := 0

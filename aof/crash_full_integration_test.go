@@ -10,6 +10,7 @@ import (
 
 	"github.com/disqo/disqo/aof"
 	"github.com/disqo/disqo/aof/memfs"
+	"github.com/disqo/disqo/server/tests/seed"
 )
 
 // TestFullDisk fills a disk several times and crashes at every operation. New records are refused, records
@@ -17,7 +18,7 @@ import (
 func TestFullDisk(t *testing.T) { forEachDisk(t, testFullDisk) }
 
 func testFullDisk(t *testing.T, disk memfs.CopyOnWrite) {
-	c := newCrashRun(aof.Always, seeded(t))
+	c := newCrashRun(aof.Always, seed.Of(t))
 	c.randomStates = long.of(1, 1, 20)
 	c.sizes.hugeOneIn = 0
 	c.opts.SegmentSize = 16 << 10

@@ -7,6 +7,7 @@ import (
 
 	"github.com/disqo/disqo/aof"
 	"github.com/disqo/disqo/aof/memfs"
+	"github.com/disqo/disqo/server/tests/seed"
 )
 
 // forEachDisk runs a test on three kinds of disks: one that writes in place, and two that copy on write. Of
@@ -35,7 +36,7 @@ func TestOpenOnFullDisk(t *testing.T) { forEachDisk(t, testOpenOnFullDisk) }
 
 func testOpenOnFullDisk(t *testing.T, disk memfs.CopyOnWrite) {
 	var full *aof.FullError
-	c := newCrashRun(aof.Always, seeded(t))
+	c := newCrashRun(aof.Always, seed.Of(t))
 	c.randomStates = 1
 	c.sizes.hugeOneIn = 0
 	c.fs.SetCopyOnWrite(disk)
@@ -48,7 +49,7 @@ func testOpenOnFullDisk(t *testing.T, disk memfs.CopyOnWrite) {
 	require.ErrorAs(t, fillDisk(c.owner), &full)
 	require.NoError(t, c.err)
 
-	c = newCrashRun(aof.Always, seeded(t))
+	c = newCrashRun(aof.Always, seed.Of(t))
 	c.randomStates = 1
 	c.sizes.hugeOneIn = 0
 	c.fs.SetCopyOnWrite(disk)

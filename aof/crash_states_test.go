@@ -2,29 +2,15 @@ package aof_test
 
 import (
 	"flag"
-	"math/rand/v2"
 	"testing"
 
 	"github.com/stretchr/testify/require"
 
 	"github.com/disqo/disqo/aof"
+	"github.com/disqo/disqo/server/tests/seed"
 )
 
-var (
-	full = flag.Bool("crash.full", false, "run the crash tests in full: minutes, not seconds")
-	seed = flag.Uint64("crash.seed", 0, "of the crash tests; 0 takes one at chance")
-)
-
-// seeded returns the seed of a test and logs it.
-func seeded(t *testing.T) uint64 {
-	t.Helper()
-	s := *seed
-	if s == 0 {
-		s = rand.Uint64()
-	}
-	t.Logf("-crash.seed=%d", s)
-	return s
-}
+var full = flag.Bool("crash.full", false, "run the crash tests in full: minutes, not seconds")
 
 // depth says how many states a crash test tries.
 type depth int
@@ -55,7 +41,7 @@ func testCrashStates(t *testing.T, d depth) {
 	for _, policy := range []aof.Policy{aof.Always, aof.EverySec, aof.No} {
 		t.Run(policy.String(), func(t *testing.T) {
 			t.Parallel()
-			c := newCrashRun(policy, seeded(t))
+			c := newCrashRun(policy, seed.Of(t))
 			c.randomStates = d.of(1, 2, 20)
 			require.NoError(t, c.run(d.of(150, 1000, 2100)))
 			t.Logf("%d operations, %d crash states, %d more of recoveries, %d acknowledgements", c.ops, c.states, c.recoveryStates, c.acks)
@@ -71,7 +57,7 @@ func testCrashReclaiming(t *testing.T, d depth) {
 	for _, policy := range []aof.Policy{aof.Always, aof.EverySec} {
 		t.Run(policy.String(), func(t *testing.T) {
 			t.Parallel()
-			c := newCrashRun(policy, seeded(t))
+			c := newCrashRun(policy, seed.Of(t))
 			c.weights = weights{reclaim: 250, rotate: 100, restart: 10, epoch: 30}
 			c.randomStates = d.of(1, 2, 20)
 			require.NoError(t, c.run(d.of(80, 500, 2100)))

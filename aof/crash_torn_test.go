@@ -11,6 +11,7 @@ import (
 
 	"github.com/disqo/disqo/aof"
 	"github.com/disqo/disqo/aof/memfs"
+	"github.com/disqo/disqo/server/tests/seed"
 )
 
 // diskLog is a log on a disk, with what it holds.
@@ -37,7 +38,7 @@ func segmentPath(number uint32) string { return filepath.Join(dir, fmt.Sprintf("
 // buildLog makes a log with fill and then loses power. Everything is durable, and the log was not closed.
 func buildLog(t *testing.T, segment int64, fill func(*owner)) *diskLog {
 	t.Helper()
-	w := newOwner(aof.Options{SegmentSize: segment}, rand.New(rand.NewPCG(seeded(t), 12)))
+	w := newOwner(aof.Options{SegmentSize: segment}, rand.New(rand.NewPCG(seed.Of(t), 12)))
 	w.setFS(memfs.New())
 	require.NoError(t, w.open())
 	fill(w)

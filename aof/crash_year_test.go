@@ -8,6 +8,7 @@ import (
 
 	"github.com/disqo/disqo/aof"
 	"github.com/disqo/disqo/aof/memfs"
+	"github.com/disqo/disqo/server/tests/seed"
 )
 
 // TestDiskStaysSmall appends short-lived records for a year, beside some that stay live. It uses the owner's
@@ -20,7 +21,7 @@ func testDiskStaysSmall(t *testing.T, d depth) {
 	for name, keep := range map[string]uint16{"one long-lived record": 1, "a lot of them": 300} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			w := newOwner(aof.Options{SegmentSize: 16 << 10}, rand.New(rand.NewPCG(seeded(t), 11)))
+			w := newOwner(aof.Options{SegmentSize: 16 << 10}, rand.New(rand.NewPCG(seed.Of(t), 11)))
 			w.keys = keep + 10
 			w.setFS(memfs.New())
 			require.NoError(t, w.open())

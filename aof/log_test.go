@@ -2,7 +2,6 @@ package aof_test
 
 import (
 	"fmt"
-	"math/rand/v2"
 	"os"
 	"path/filepath"
 	"sync"
@@ -12,6 +11,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/disqo/disqo/aof"
+	"github.com/disqo/disqo/server/tests/seed"
 )
 
 func TestRoundTrip(t *testing.T) {
@@ -125,14 +125,15 @@ func TestManyCommit(t *testing.T) {
 	o.SegmentSize = 64 << 10
 	l, _, _ := open(t, o)
 	const clients, each = 32, 100
+	rng := seed.Rand(t)
 	var wg sync.WaitGroup
 	for c := range clients {
 		wg.Go(func() {
 			for i := range each {
-				rec := fmt.Sprintf("%d/%d %0*d", c, i, rand.IntN(300)+1, 0)
+				rec := fmt.Sprintf("%d/%d %0*d", c, i, rng.IntN(300)+1, 0)
 				pos := put(t, l, rec)
 				if i%7 == 0 {
-					l.SetPolicy(aof.Policy(rand.IntN(3)))
+					l.SetPolicy(aof.Policy(rng.IntN(3)))
 				}
 				if i%5 == 0 {
 					if l.Sync(pos) != nil {

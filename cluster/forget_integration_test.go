@@ -4,11 +4,12 @@ package cluster
 
 import (
 	"fmt"
-	"math/rand/v2"
 	"slices"
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/disqo/disqo/server/tests/seed"
 )
 
 // withForgottenNode returns two nodes that have forgotten a third one, which is stopped.
@@ -106,7 +107,7 @@ func TestSplitAndMeet(t *testing.T) {
 	for i := range 6 {
 		pairs = append(pairs, [2]int{i % 2, 2 + i/2}, [2]int{2 + i/2, i % 2})
 	}
-	rand.Shuffle(len(pairs), func(i, j int) { pairs[i], pairs[j] = pairs[j], pairs[i] })
+	seed.Rand(t).Shuffle(len(pairs), func(i, j int) { pairs[i], pairs[j] = pairs[j], pairs[i] })
 	t.Log("order:", pairs)
 	for _, pair := range pairs {
 		require.NoError(t, nodes[pair[0]].Forget(nodes[pair[1]].id()))

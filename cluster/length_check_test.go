@@ -6,6 +6,8 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/disqo/disqo/server/tests/seed"
 )
 
 // appendValue appends a random MessagePack value of any type.
@@ -63,9 +65,7 @@ func appendValue(b []byte, rng *rand.Rand) []byte {
 // refused.
 func TestLengthCheck(t *testing.T) {
 	t.Parallel()
-	seed := rand.Uint64()
-	t.Logf("seed %d", seed)
-	rng := rand.New(rand.NewPCG(seed, 0))
+	rng := seed.Rand(t)
 	for range 5000 {
 		var b []byte
 		for range rng.IntN(20) {

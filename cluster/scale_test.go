@@ -17,6 +17,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/disqo/disqo/cluster/memnet"
+	"github.com/disqo/disqo/server/tests/seed"
 )
 
 const (
@@ -31,6 +32,7 @@ const (
 // simCluster is many nodes in one test with virtual time. They use all of this package except nodes.conf.
 type simCluster struct {
 	t     *testing.T
+	rng   *rand.Rand
 	net   *memnet.Network
 	dir   string
 	log   logBuffer
@@ -42,7 +44,7 @@ type simCluster struct {
 }
 
 func newSimCluster(t *testing.T, dir string) *simCluster {
-	s := &simCluster{t: t, dir: dir, net: memnet.New(scaleDelay)}
+	s := &simCluster{t: t, rng: seed.Rand(t), dir: dir, net: memnet.New(scaleDelay)}
 	s.net.Watch(s.note)
 	return s
 }
@@ -201,7 +203,7 @@ func (s *simCluster) startAll(count int) {
 	start := time.Now()
 	for range count {
 		s.add()
-		time.Sleep(rand.N(2 * time.Second / time.Duration(count)))
+		time.Sleep(time.Duration(s.rng.Int64N(int64(2*time.Second) / int64(count))))
 	}
 	took := s.waitAll(start, s.nodes, func(c *Cluster) bool { return livingPeers(c) == count-1 })
 	for quiet := false; !quiet; {
@@ -264,7 +266,7 @@ func (s *simCluster) testRest() {
 
 // testDeath kills nodes, and waits until the others show these nodes as failed, and no others.
 func (s *simCluster) testDeath() {
-	rand.Shuffle(len(s.nodes), func(i, j int) {
+	s.rng.Shuffle(len(s.nodes), func(i, j int) {
 		s.nodes[i], s.nodes[j] = s.nodes[j], s.nodes[i]
 		s.hosts[i], s.hosts[j] = s.hosts[j], s.hosts[i]
 	})

@@ -8,6 +8,8 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/disqo/disqo/server/tests/seed"
 )
 
 // attacks are inputs on which redcon alone panics, uses much CPU time or uses much memory. want is what our decoder
@@ -132,11 +134,11 @@ func TestSplitPoints(t *testing.T) {
 	for at := range len(in) {
 		require.Equal(t, want, newFeeder(t, lim).feed(in[:at]).feed(in[at:]).events, "cut at %d", at)
 	}
-	seed := rand.Uint64()
+	first := seed.Of(t)
 	for round := range 500 {
 		f := newFeeder(t, lim)
-		feedRandomPieces(f, in, seed+uint64(round))
-		require.Equal(t, want, f.events, "seed %d", seed+uint64(round))
+		feedRandomPieces(f, in, first+uint64(round))
+		require.Equal(t, want, f.events, "seed %d", first+uint64(round))
 	}
 }
 

@@ -1,12 +1,13 @@
 package top
 
 import (
-	"math/rand/v2"
 	"strings"
 	"testing"
 	"unicode/utf8"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/disqo/disqo/server/tests/seed"
 )
 
 func TestNames(t *testing.T) {
@@ -66,9 +67,7 @@ func TestFit(t *testing.T) {
 // For any text, render writes no control sequences except its own styles, and the line is not too wide.
 func TestRenderedLinesAreHarmless(t *testing.T) {
 	t.Parallel()
-	seed := rand.Uint64()
-	t.Logf("seed %d", seed)
-	rnd := rand.New(rand.NewPCG(seed, 0))
+	rnd := seed.Rand(t)
 	for range 3000 {
 		text := make([]byte, rnd.IntN(30))
 		for i := range text {

@@ -7,6 +7,7 @@ import (
 	"sync"
 	"testing"
 
+	"github.com/disqo/disqo/server/tests/seed"
 	"github.com/disqo/disqo/server/tests/servertest"
 )
 
@@ -24,7 +25,7 @@ func TestLimitsHoldForWorkersAtAllNodes(t *testing.T) {
 			for _, q := range limitedQueues {
 				s.c[1].Expect("OK", "QSET "+q.name+" RETRY 1 BACKOFF 1 1 "+q.settings)
 			}
-			c := &crew{tried: map[numberedJob]bool{}, done: map[numberedJob]bool{}}
+			c := &crew{rng: seed.Rand(t), tried: map[numberedJob]bool{}, done: map[numberedJob]bool{}}
 			ctx, cancel := context.WithCancel(t.Context())
 			var workers sync.WaitGroup
 			stop := func() { cancel(); workers.Wait() }

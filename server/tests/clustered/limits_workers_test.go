@@ -87,6 +87,8 @@ func fateOf(j numberedJob, held, first bool) fate {
 
 // crew is the workers, and their notes.
 type crew struct {
+	rng *rand.Rand
+
 	mu         sync.Mutex
 	deliveries []delivery
 	tried      map[numberedJob]bool
@@ -118,7 +120,7 @@ func (c *crew) workOnce(l *respconn.Conn, held bool) (alive bool) {
 		words = append(words, "HELD")
 	}
 	words = append(words, "FROM")
-	for _, i := range rand.Perm(len(limitedQueues))[:2] {
+	for _, i := range c.rng.Perm(len(limitedQueues))[:2] {
 		words = append(words, limitedQueues[i].name)
 	}
 	reply, err := l.Do(words...)

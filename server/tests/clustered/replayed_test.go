@@ -4,7 +4,6 @@ import (
 	"encoding/binary"
 	"fmt"
 	"io"
-	"math/rand/v2"
 	"net"
 	"slices"
 	"strconv"
@@ -13,6 +12,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/disqo/disqo/server/tests/seed"
 	"github.com/disqo/disqo/server/tests/servertest"
 	"github.com/disqo/disqo/store/wire"
 )
@@ -144,9 +144,7 @@ func TestReplayedFrames(t *testing.T) {
 		for _, k := range []wire.Kind{wire.KindReplJob, wire.KindGotJob, wire.KindSetAck, wire.KindYourJob, wire.KindNeedJobs} {
 			require.NotZero(t, kinds[k], k)
 		}
-		seed := rand.Uint64()
-		t.Logf("seed %d", seed)
-		rng := rand.New(rand.NewPCG(seed, 0))
+		rng := seed.Rand(t)
 		reverse := slices.Clone(tr.sent)
 		shuffled := slices.Clone(tr.sent)
 		slices.Reverse(reverse)

@@ -4,7 +4,6 @@ package disque
 
 import (
 	"errors"
-	"flag"
 	"fmt"
 	"os"
 	"strconv"
@@ -19,8 +18,6 @@ const size = 7
 
 // nodeTimeout is the directive cluster-node-timeout of the nodes.
 const nodeTimeout = 3 * time.Second
-
-var seedFlag = flag.Uint64("disque.seed", 0, "seed of the random choices; 0: a new one each time")
 
 // startUnit starts seven empty nodes that know each other, as Disque's own tests do (init-tests.tcl).
 func startUnit(t *testing.T) *unit {

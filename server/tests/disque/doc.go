@@ -4,8 +4,6 @@
 //
 //	go test -tags integration ./server/tests/disque -run TestUnit05Acknowledgements -v
 //
-// If a test fails it prints its seed. Repeat its random choices with -disque.seed.
-//
 // To test another program, set DISQO_TEST_SERVER to its path. With the path of a disque-server this shows that the
 // tests expect nothing that Disque does not do.
 package disque

@@ -13,6 +13,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/disqo/disqo/server/tests/seed"
 	"github.com/disqo/disqo/server/tests/servertest"
 )
 
@@ -28,7 +29,6 @@ type unit struct {
 	ids      []string // of the nodes
 	conns    []conn
 	rand     *rand.Rand
-	seed     uint64
 	reported bool // a subtest has already logged the failure
 }
 
@@ -39,16 +39,12 @@ type conn struct {
 }
 
 func newUnit(t *testing.T, nodes []*node) *unit {
-	u := &unit{t: t, nodes: nodes, ids: make([]string, len(nodes)), conns: make([]conn, len(nodes)), seed: *seedFlag}
-	if u.seed == 0 {
-		u.seed = uint64(time.Now().UnixNano())
-	}
-	u.rand = rand.New(rand.NewPCG(u.seed, 0))
+	u := &unit{t: t, nodes: nodes, ids: make([]string, len(nodes)), conns: make([]conn, len(nodes)), rand: seed.Rand(t)}
 	t.Cleanup(u.report)
 	return u
 }
 
-// report fails if a node has crashed. If the test has failed, it logs the seed and the output of the nodes.
+// report fails if a node has crashed. If the test has failed, it logs the output of the nodes.
 func (u *unit) report() {
 	for i, n := range u.nodes {
 		if n.alive() && n.crashed() {
@@ -58,7 +54,7 @@ func (u *unit) report() {
 	if !u.t.Failed() || u.reported {
 		return
 	}
-	u.t.Logf("repeat with -disque.seed=%d; the files of the nodes are in %s", u.seed, u.nodes[0].work)
+	u.t.Logf("the files of the nodes are in %s", u.nodes[0].work)
 	for _, n := range u.nodes {
 		u.t.Log(n.log())
 	}

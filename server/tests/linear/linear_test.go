@@ -34,7 +34,7 @@ const (
 
 func TestCommandsAreLinearizable(t *testing.T) {
 	if *addr != "" {
-		check(t, servertest.NodesAt(*addr), *runs)
+		check(t, servertest.NodesAt(t, *addr), *runs)
 		return
 	}
 	check(t, servertest.StartNodes(t, 1), *runs)

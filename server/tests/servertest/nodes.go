@@ -6,11 +6,14 @@ import (
 	"sync/atomic"
 	"testing"
 	"time"
+
+	"github.com/disqo/disqo/server/tests/seed"
 )
 
 // Nodes are servers that must behave like a single one, whichever of them a client uses.
 type Nodes struct {
 	all        []*node
+	rng        *rand.Rand
 	restarting bool // Repeat restarts the leader
 }
 
@@ -20,12 +23,14 @@ type node struct {
 }
 
 // NodesAt returns a server that is already running, such as a redis-server.
-func NodesAt(addr string) *Nodes { return &Nodes{all: []*node{{server: &Server{Addr: addr}}}} }
+func NodesAt(t *testing.T, addr string) *Nodes {
+	return &Nodes{all: []*node{{server: &Server{Addr: addr}}}, rng: seed.Rand(t)}
+}
 
 // StartNodes starts n brokers in this process, and waits until they agree on a leader.
 func StartNodes(t *testing.T, n int, directives ...string) *Nodes {
 	t.Helper()
-	nodes := &Nodes{}
+	nodes := &Nodes{rng: seed.Rand(t)}
 	for _, s := range Cluster(t, n, directives...) {
 		nodes.all = append(nodes.all, &node{server: s})
 	}
@@ -69,7 +74,7 @@ func (n *Nodes) Addrs() (addrs []string) {
 // Server. Any goroutine may call it.
 func (n *Nodes) Use(use func(*Server)) {
 	for {
-		if node := n.all[rand.IntN(len(n.all))]; node.up.TryRLock() {
+		if node := n.all[n.rng.IntN(len(n.all))]; node.up.TryRLock() {
 			defer node.up.RUnlock()
 			use(node.server)
 			return

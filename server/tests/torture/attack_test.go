@@ -13,6 +13,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/disqo/disqo/server/tests/seed"
 	"github.com/disqo/disqo/server/tests/servertest"
 )
 
@@ -348,7 +349,7 @@ func TestGarbage(t *testing.T) {
 	p := start(t, "--command-timeout", "1")
 	checkAlive(t, p)
 	before := peak(t, p)
-	rng := random(t)
+	rng := seed.Rand(t)
 	alphabets := []string{"", "*$\r\n0123456789-", "\r\n\"'\\x ", "*1\r\n$", "PINGADDJOB \r\n*$123"}
 	var all []*conn
 	for round := range 200 {

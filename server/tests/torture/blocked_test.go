@@ -10,6 +10,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/disqo/disqo/server/tests/seed"
 	"github.com/disqo/disqo/server/tests/servertest"
 )
 
@@ -97,7 +98,7 @@ func TestConsumersDisconnect(t *testing.T) {
 	const all, gone = 2000, 500
 	clients := connectMany(t, p.Addr, all)
 	blockInOrder(t, c, "line", clients)
-	rng := random(t)
+	rng := seed.Rand(t)
 	left := map[int]bool{}
 	for _, i := range rng.Perm(all)[:gone] {
 		left[i] = true
@@ -143,7 +144,7 @@ func TestConsumersDisconnectDuringDelivery(t *testing.T) {
 	const all, gone = 2000, 500
 	clients := connectMany(t, p.Addr, all)
 	blockInOrder(t, c, "line", clients)
-	rng := random(t)
+	rng := seed.Rand(t)
 	leaving := rng.Perm(all)[:gone]
 	left := make(map[int]bool, gone)
 	for _, i := range leaving {

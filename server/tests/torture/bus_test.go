@@ -21,6 +21,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/disqo/disqo/server/tests/seed"
 	"github.com/disqo/disqo/server/tests/servertest"
 )
 
@@ -122,7 +123,7 @@ func TestNoiseOnTheBus(t *testing.T) {
 	a, b := twoBrokers(t)
 	c := a.Dial(t)
 	bus := busAddr(t, a)
-	rng := random(t)
+	rng := seed.Rand(t)
 	node, err := hex.DecodeString(c.Self().ID)
 	require.NoError(t, err)
 	udp, err := net.Dial("udp", bus)

@@ -12,6 +12,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/disqo/disqo/server/tests/seed"
 	"github.com/disqo/disqo/server/tests/servertest"
 )
 
@@ -46,13 +47,13 @@ func TestChurn(t *testing.T) {
 	goroutines := info(t, c, "memory", "go_goroutines")
 	used := info(t, c, "memory", "used_memory")
 	before := p.Resident(t)
-	seed := random(t).Uint64()
+	first := seed.Rand(t).Uint64()
 
 	const churners = 20
 	counts := make([]int, churners)
 	end := time.Now().Add(5 * time.Second)
 	require.NoError(t, parallel(churners, func(g int) error {
-		rng := rand.New(rand.NewPCG(seed, uint64(g)))
+		rng := rand.New(rand.NewPCG(first, uint64(g)))
 		for ; time.Now().Before(end); counts[g]++ {
 			if err := churn(p.Addr, rng); err != nil {
 				return err

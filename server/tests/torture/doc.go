@@ -15,8 +15,7 @@
 //
 // The package has only tests. They run on Linux, with the broker in its own process. They read its memory, processor
 // time and open files in /proc, and log them with -v. Tests that measure under load run one after the other. Tests that
-// mostly wait run at the same time. TORTURE_PROCS=1 gives the broker one processor, and TORTURE_SEED repeats random
-// choices.
+// mostly wait run at the same time. TORTURE_PROCS=1 gives the broker one processor.
 //
 // Package server/resp tests the grammar of the protocol, package server tests what the commands do, and bench/torture
 // measures speed.

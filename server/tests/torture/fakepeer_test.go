@@ -14,6 +14,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/disqo/disqo/server/tests/seed"
 	"github.com/disqo/disqo/server/tests/servertest"
 	"github.com/disqo/disqo/store/jobid"
 	"github.com/disqo/disqo/store/model"
@@ -282,7 +283,7 @@ func TestPeerWithExtremeValues(t *testing.T) {
 	p := l.dial(t)
 
 	const last = 1<<46 - 1 // the latest time that a job can have
-	rng := random(t)
+	rng := seed.Rand(t)
 	copies := 0
 	for _, change := range []func(j *jobPart){
 		func(j *jobPart) { j.expires = 0 },

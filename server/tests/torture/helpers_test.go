@@ -8,7 +8,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"math/rand/v2"
 	"net"
 	"os"
 	"path/filepath"
@@ -40,19 +39,6 @@ func start(t *testing.T, directives ...string) *servertest.Process {
 		directives = append(directives, "--procs", procs)
 	}
 	return servertest.Exec(t, directives...)
-}
-
-// random returns a random generator, and logs its seed. TORTURE_SEED repeats a seed.
-func random(t *testing.T) *rand.Rand {
-	t.Helper()
-	seed := rand.Uint64()
-	if text := os.Getenv("TORTURE_SEED"); text != "" {
-		var err error
-		seed, err = strconv.ParseUint(text, 10, 64)
-		require.NoError(t, err)
-	}
-	t.Logf("TORTURE_SEED=%d", seed)
-	return rand.New(rand.NewPCG(seed, 0))
 }
 
 // descriptorsNeeded raises the limit of open files for this process and its children. It fails if that is not allowed.

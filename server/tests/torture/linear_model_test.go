@@ -12,6 +12,8 @@ import (
 
 	"github.com/anishathalye/porcupine"
 	"github.com/stretchr/testify/require"
+
+	"github.com/disqo/disqo/server/tests/seed"
 )
 
 // outcome is a command together with the kind of its reply.
@@ -316,7 +318,7 @@ func TestCheckHistory(t *testing.T) {
 // The checker finds a single wrong reply among a thousand.
 func TestCheckHistoryFindsOneWrongReply(t *testing.T) {
 	p := start(t)
-	rng := random(t)
+	rng := seed.Rand(t)
 	tried := 0
 	for _, history := range record(t, p.Addr, 0, rng.Uint64()) {
 		// These jobs were only added and delivered. They are in the order of their delivery.

@@ -17,6 +17,7 @@ import (
 	"github.com/anishathalye/porcupine"
 	"github.com/stretchr/testify/require"
 
+	"github.com/disqo/disqo/server/tests/seed"
 	"github.com/disqo/disqo/server/tests/servertest"
 )
 
@@ -229,7 +230,7 @@ func record(t *testing.T, addr string, run int, seed uint64) [][]porcupine.Opera
 // first in, first out gives the same replies. In every second run the queues are paused sometimes. In half of the runs
 // the broker has a log.
 func TestLinearizable(t *testing.T) {
-	seed := random(t).Uint64()
+	first := seed.Rand(t).Uint64()
 	brokers := []*servertest.Process{start(t), start(t, "--appendonly", "yes", "--appendfsync", "always")}
 	var counts [outcomes]int
 	var total, overlapping, handed, longest, runs int
@@ -246,7 +247,7 @@ func TestLinearizable(t *testing.T) {
 	}
 	for ; more(); runs++ {
 		p := brokers[(runs+1)/2%2]
-		for q, history := range record(t, p.Addr, runs, seed) {
+		for q, history := range record(t, p.Addr, runs, first) {
 			judged := time.Now()
 			result, why := checkHistory(history)
 			require.Equal(t, porcupine.Ok, result, "run %d, queue %d: %s", runs, q, why)

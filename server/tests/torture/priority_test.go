@@ -13,6 +13,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/disqo/disqo/server/tests/seed"
 	"github.com/disqo/disqo/server/tests/servertest"
 )
 
@@ -30,10 +31,10 @@ func TestStrictPriorityUnderLoad(t *testing.T) {
 			return err
 		})
 	}()
-	seed := random(t)
+	seeder := seed.Rand(t)
 	seeds := make([]uint32, clients)
 	for i := range seeds {
-		seeds[i] = seed.Uint32()
+		seeds[i] = seeder.Uint32()
 	}
 	err := parallel(clients, func(g int) error {
 		w, err := connect(p.Addr)
