@@ -10,10 +10,7 @@ import (
 	"github.com/redis/go-redis/v9"
 )
 
-const (
-	listTimeout = time.Second
-	listAgain   = 10 * time.Second // nodes are added and replaced while a client runs
-)
+const listTimeout = time.Second
 
 // member is a node that HELLO lists.
 type member struct{ addr, id string }

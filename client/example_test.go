@@ -8,30 +8,12 @@ import (
 	"os"
 	"os/signal"
 	"syscall"
-	"testing"
 	"time"
 
 	"github.com/redis/go-redis/v9"
 
 	"github.com/disqo/disqo/client"
-	"github.com/disqo/disqo/client/disqotest"
 )
-
-// addr is where the examples find a broker.
-var addr string
-
-func TestMain(m *testing.M) {
-	b, err := disqotest.New()
-	if err != nil {
-		log.Fatal(err)
-	}
-	addr = b.Addr
-	code := m.Run()
-	if err := b.Close(); err != nil {
-		log.Fatal(err)
-	}
-	os.Exit(code)
-}
 
 // A complete worker. It runs until SIGTERM or SIGINT.
 func Example() {

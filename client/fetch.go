@@ -8,6 +8,8 @@ import (
 	"time"
 
 	"github.com/redis/go-redis/v9"
+
+	"github.com/disqo/disqo/client/internal/pace"
 )
 
 // upgradeTime is after how long a node is asked again with an option that it did not know.
@@ -27,9 +29,9 @@ type order struct {
 // needsCommands reports whether each job needs a command of its own, because COUNT takes one job from each queue in turn.
 func (o order) needsCommands() bool { return !o.inTurns && len(o.queues) > 1 }
 
-// fetch gets jobs. Its error is redis.Nil if none comes within fetchTime.
+// fetch gets jobs. Its error is redis.Nil if none comes within pace.Fetch.
 func (c *Client) fetch(ctx context.Context, o order) (jobs []*Job, err error) {
-	limit := fetchTime + c.answerTime
+	limit := pace.Fetch + c.answerTime
 	err = c.try(ctx, limit, true, nil, func(ctx context.Context, n *node) error {
 		// A worker that stops still reads the reply, because it has to give the jobs back.
 		ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), limit)
@@ -105,7 +107,7 @@ func (n *node) getJobs(ctx context.Context, o order) []*redis.Cmd {
 	for _, q := range o.queues {
 		words = append(words, q)
 	}
-	waiting := []any{"GETJOB", "TIMEOUT", fetchTime.Milliseconds()}
+	waiting := []any{"GETJOB", "TIMEOUT", pace.Fetch.Milliseconds()}
 	further := o.most - 1
 	if !o.needsCommands() && further > 0 {
 		waiting = append(waiting, "COUNT", o.most)

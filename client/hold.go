@@ -6,6 +6,8 @@ import (
 	"time"
 
 	"github.com/redis/go-redis/v9"
+
+	"github.com/disqo/disqo/client/internal/pace"
 )
 
 // hold is the connection that has fetched some held jobs. They return to their queues when it closes. So nothing else uses it meanwhile,
@@ -17,9 +19,6 @@ type hold struct {
 	jobs  int
 	timer *time.Timer // of the next PING
 }
-
-// pingTime is the longest silence on the connection. Tests shorten it.
-var pingTime = longestBeat
 
 // keepFor keeps the connection until release has been called for each job.
 func (h *hold) keepFor(jobs int) {
@@ -35,7 +34,7 @@ func (h *hold) planPing() {
 		_ = h.conn.Close()
 		return
 	}
-	h.timer = time.AfterFunc(pingTime, h.ping)
+	h.timer = time.AfterFunc(pace.Ping, h.ping)
 }
 
 // ping waits long for its reply, because a timeout closes the connection. It fails at once if the client is closed.

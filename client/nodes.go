@@ -13,6 +13,8 @@ import (
 	"time"
 
 	"github.com/redis/go-redis/v9"
+
+	"github.com/disqo/disqo/client/internal/pace"
 )
 
 // nodes are the nodes of a cluster, in the order in which they are tried.
@@ -189,7 +191,7 @@ func (l *nodes) answered(n *node) (listDue bool) {
 	n.probeAt = time.Time{}
 	listDue = time.Until(n.listAt) <= 0
 	if listDue {
-		n.listAt = time.Now().Add(listAgain)
+		n.listAt = time.Now().Add(pace.Discovery)
 	}
 	return listDue
 }

@@ -8,6 +8,8 @@ import (
 	"time"
 
 	"github.com/redis/go-redis/v9"
+
+	"github.com/disqo/disqo/client/internal/pace"
 )
 
 // resultMax is the size of the largest result that the broker takes, in bytes.
@@ -27,9 +29,6 @@ type Outcome struct {
 	Reason string // why a job is dead: the first line of its reason
 }
 
-// waitTime is the longest wait of one WAITJOB. A node that hangs is noticed only after it. Tests shorten it.
-var waitTime = 5 * time.Second
-
 // WaitResult waits until a job has ended, or ctx ends. It changes to another node if one is lost, and outlasts outages.
 // Add the job with Keep: otherwise it is Gone if it ends while no node knows of the wait.
 func (c *Client) WaitResult(ctx context.Context, id string) (Outcome, error) {
@@ -37,7 +36,7 @@ func (c *Client) WaitResult(ctx context.Context, id string) (Outcome, error) {
 	defer resume()
 	for wait := idlePause; ; {
 		var reply []any
-		err := c.try(ctx, waitTime+c.answerTime, true, nil, func(limited context.Context, n *node) (err error) {
+		err := c.try(ctx, pace.Wait+c.answerTime, true, nil, func(limited context.Context, n *node) (err error) {
 			reply, err = n.waitJob(limited, id)
 			return passing(err)
 		})
@@ -63,7 +62,7 @@ func (c *Client) WaitResult(ctx context.Context, id string) (Outcome, error) {
 // until the node replies, the client is closed, or the deadline of ctx has come.
 func (n *node) waitJob(ctx context.Context, id string) ([]any, error) {
 	replied := make(chan *redis.Cmd, 1)
-	go func() { replied <- n.blocking.Do(ctx, "WAITJOB", id, waitTime.Milliseconds(), "WITHRESULT") }()
+	go func() { replied <- n.blocking.Do(ctx, "WAITJOB", id, pace.Wait.Milliseconds(), "WITHRESULT") }()
 	select {
 	case reply := <-replied:
 		if deadline, _ := ctx.Deadline(); reply.Err() != nil && time.Until(deadline) <= 0 {

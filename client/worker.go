@@ -39,9 +39,6 @@ type Worker struct {
 	Done     func(*Job, time.Duration, error) // is called after each job, for metrics; may be nil
 }
 
-// fetchTime is the longest wait of a GETJOB, and so of a worker that stops. Tests shorten it.
-var fetchTime = 2 * time.Second
-
 const (
 	usualStopTime = 30 * time.Second
 	idlePause     = 100 * time.Millisecond // after an error

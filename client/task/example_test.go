@@ -9,20 +9,12 @@ import (
 	"github.com/redis/go-redis/v9"
 
 	"github.com/disqo/disqo/client"
-	"github.com/disqo/disqo/client/disqotest"
 	"github.com/disqo/disqo/client/task"
 )
 
-// startApp returns an app with a broker in this process, and a function that runs all its tasks. A real program would run app.Worker().
-func startApp() (app *task.App, runTasks, stop func()) {
-	b, err := disqotest.New()
-	check(err)
-	app = &task.App{Client: client.New(&redis.UniversalOptions{Addrs: []string{b.Addr}})}
-	runTasks = func() { check(b.RunTasks(context.Background(), app)) }
-	return app, runTasks, func() {
-		check(app.Client.Close())
-		check(b.Close())
-	}
+// newApp returns an app for the broker at addr. The examples stop its worker when their tasks are done; a real worker runs until SIGTERM.
+func newApp() *task.App {
+	return &task.App{Client: client.New(&redis.UniversalOptions{Addrs: []string{addr}})}
 }
 
 func check(err error) {
@@ -32,28 +24,30 @@ func check(err error) {
 }
 
 func Example_debounce() {
-	ctx := context.Background()
-	app, runTasks, stop := startApp()
+	ctx, stop := context.WithCancel(context.Background())
 	defer stop()
+	app := newApp()
+	defer app.Client.Close()
 
 	type Page struct{ ID, Version int }
 	reindex := task.New[Page]("reindex")
 	reindex.Register(app, func(_ context.Context, p Page) error {
 		fmt.Println("version", p.Version)
+		stop()
 		return nil
 	})
 	for version := range 3 {
-		_, err := reindex.Enqueue(ctx, app, Page{7, version}, task.Replace("page 7"), task.Delay(5*time.Second), task.MaxDelay(time.Minute))
+		_, err := reindex.Enqueue(ctx, app, Page{7, version}, task.Replace("page 7"), task.Delay(time.Second), task.MaxDelay(time.Minute))
 		check(err)
 	}
-	runTasks()
+	check(app.Worker().Run(ctx))
 	// Output: version 2
 }
 
 func Example_reminder() {
 	ctx := context.Background()
-	app, _, stop := startApp()
-	defer stop()
+	app := newApp()
+	defer app.Client.Close()
 
 	type Reminder struct{ Order int }
 	remind := task.New[Reminder]("remind")
@@ -69,9 +63,10 @@ func Example_reminder() {
 }
 
 func ExampleHandle_Wait() {
-	ctx := context.Background()
-	app, runTasks, stop := startApp()
+	ctx, stop := context.WithCancel(context.Background())
 	defer stop()
+	app := newApp()
+	defer app.Client.Close()
 
 	type Report struct{ Pages int }
 	export := task.New[Report]("export", task.Keep(time.Hour))
@@ -86,17 +81,21 @@ func ExampleHandle_Wait() {
 	})
 	h, err := export.Enqueue(ctx, app, Report{Pages: 500})
 	check(err)
-	runTasks()
-	var file string
-	check(h.Wait(ctx, &file))
-	fmt.Println(file)
+	go func() {
+		defer stop()
+		var file string
+		check(h.Wait(ctx, &file))
+		fmt.Println(file)
+	}()
+	check(app.Worker().Run(ctx))
 	// Output: report.pdf
 }
 
 func ExampleApp_Batch() {
-	ctx := context.Background()
-	app, runTasks, stop := startApp()
+	ctx, stop := context.WithCancel(context.Background())
 	defer stop()
+	app := newApp()
+	defer app.Client.Close()
 
 	type Image struct{ ID int }
 	type User struct{ Name string }
@@ -106,6 +105,7 @@ func ExampleApp_Batch() {
 	notify.Register(app, func(ctx context.Context, u User) error {
 		counts := task.Current(ctx).Counts
 		fmt.Printf("%s: %d of %d images are ready\n", u.Name, counts.Done, counts.Total)
+		stop()
 		return nil
 	})
 
@@ -115,6 +115,6 @@ func ExampleApp_Batch() {
 	}
 	_, err := app.Batch(ctx, calls, notify.Call(User{Name: "ann"}))
 	check(err)
-	runTasks()
+	check(app.Worker().Run(ctx))
 	// Output: ann: 50 of 50 images are ready
 }

@@ -106,13 +106,13 @@ func namesOtherProgram(arg ast.Expr) bool {
 // forking has the packages whose tests may start processes, besides those in bench. A forked child holds copies of all sockets and file locks until it runs its
 // program. So in these packages, closing a connection or stopping a broker may take effect late.
 var forking = []string{
-	"client/internal/fleet", "client/internal/interop", "client/internal/tracing",
+	"client", "client/task", "client/internal/fleet", "client/internal/interop", "client/internal/tracing",
 	"cluster", "cluster/bind", "cmd/disqo", "cmd/disqo-outbox", "cmd/disqo/importer", "cmd/disqo/sysmon", "docs", "docs/examples/shop", "server/command",
 	"server/tests/beanstalk", "server/tests/browser", "server/tests/cli", "server/tests/clients", "server/tests/compose", "server/tests/disque",
 	"server/tests/durable", "server/tests/processes", "server/tests/redis", "server/tests/released", "server/tests/sentinel", "server/tests/torture",
 }
 
-var forks = regexp.MustCompile(`\b(exec\.Command|netnstest\.Delegate|process\.(Start|Launch)|servertest\.(Exec|Launch|Spawn|Binary|Build|Interpreter))`)
+var forks = regexp.MustCompile(`\b(exec\.Command|examples\.Main|netnstest\.Delegate|process\.(Start|Launch)|servertest\.(Exec|Launch|Spawn|Binary|Build|Interpreter))`)
 
 func TestOnlySomePackagesFork(t *testing.T) {
 	t.Parallel()

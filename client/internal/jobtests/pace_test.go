@@ -1,0 +1,31 @@
+package jobtests
+
+import (
+	"flag"
+	"testing"
+	"time"
+
+	"github.com/disqo/disqo/client/internal/pace"
+)
+
+// The tests mostly wait for leases and timeouts, so many can run at the same time.
+func init() {
+	testing.Init()
+	if err := flag.Set("test.parallel", "8"); err != nil {
+		panic(err)
+	}
+}
+
+// Each test with a worker would wait so long at its end, and each one with a node that hangs before it goes on.
+func init() {
+	pace.Fetch = 200 * time.Millisecond
+	pace.Wait = 200 * time.Millisecond
+	pace.Ping = 20 * time.Millisecond
+}
+
+// discoverAlways lets clients ask for the other nodes after each call. The test must not be parallel.
+func discoverAlways(t *testing.T) {
+	usual := pace.Discovery
+	pace.Discovery = 0
+	t.Cleanup(func() { pace.Discovery = usual })
+}

@@ -1,0 +1,18 @@
+// Package pace has the intervals of package client that its tests shorten. Nothing else changes them.
+package pace
+
+import "time"
+
+var (
+	// Fetch is the longest wait of a GETJOB, and so of a worker that stops.
+	Fetch = 2 * time.Second
+
+	// Wait is the longest wait of one WAITJOB. A node that hangs is noticed only after it.
+	Wait = 5 * time.Second
+
+	// Ping is the longest silence on a connection that holds jobs.
+	Ping = 5 * time.Second
+
+	// Discovery is the time after which a node is asked for the other nodes again. They are added and replaced while a client runs.
+	Discovery = 10 * time.Second
+)

@@ -1,0 +1,4 @@
+// Package tasktests tests package task against a broker in the same process. It has only tests.
+//
+// They are not in package task, because go mod tidy would add all modules of the broker to the go.sum of each program that uses it.
+package tasktests
