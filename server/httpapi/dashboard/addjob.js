@@ -31,9 +31,16 @@ export function addForm(k, done) {
   async function submit(e) {
     e.preventDefault()
     const query = new URLSearchParams(Object.keys(jobOptions).map((name) => [name, typedIn(form.elements[name])]).filter(([, value]) => value !== ''))
-    if (!await act('POST', `/v1/queues/${k}/jobs?${query}`, (a) => `Added ${a.id}.`, new Blob([body.value]))) return
-    body.value = ''
-    drafts.delete(k)
+    const sent = body.value
+    if (await act('POST', `/v1/queues/${k}/jobs?${query}`, (a) => `Added ${a.id}.`, new Blob([sent]))) added(sent)
+  }
+
+  // added empties the body, unless the user has typed the next one while the request was under way.
+  function added(sent) {
+    if (body.value === sent) {
+      body.value = ''
+      drafts.delete(k)
+    }
     body.focus()
     done()
   }

@@ -4,6 +4,7 @@ const SVG = 'http://www.w3.org/2000/svg'
 const svgTags = new Set(['svg', 'path', 'line'])
 
 // Characters that a browser would hide, or that would reorder the text around them. Tabs and line breaks are left alone.
+// eslint-disable-next-line no-control-regex
 const controls = /[\0-\x08\v\f\x0e-\x1f\x7f-\x9f\u200b\u2028-\u202e\u2066-\u2069\ufeff]|\r(?!\n)/g
 
 // visible replaces control characters with their escapes in JSON. All text of the pages goes through it.

@@ -110,19 +110,23 @@ export function job([id], leaving) {
 
   const load = poll(900, async () => {
     try {
-      const answer = await get(`${jobPath(id)}?cluster=true${known ? '&body=false' : ''}`, leaving)
-      if (!known) {
-        body.update(answer.body, answer.encoding)
-        drawTask(task, answer)
-      }
-      known = { ...answer, readAt: now() }
-      problem.className = 'problem warn'
-      say(problem, incomplete(answer.incomplete))
-      show(known)
+      accept(await get(`${jobPath(id)}?cluster=true${known ? '&body=false' : ''}`, leaving))
     } catch (error) {
       fail(error)
     }
   })
+
+  // accept shows an answer. Only the first one has the body.
+  function accept(answer) {
+    if (!known) {
+      body.update(answer.body, answer.encoding)
+      drawTask(task, answer)
+    }
+    known = { ...answer, readAt: now() }
+    problem.className = 'problem warn'
+    say(problem, incomplete(answer.incomplete))
+    show(known)
+  }
 
   // fail shows an error. What was read before stays on the page.
   function fail(error) {

@@ -31,7 +31,7 @@ export function progress(leaving) {
       if (!signal.aborted) message = error.message
     }
     if (current !== own) return 'replaced'
-    current = null
+    current = null // eslint-disable-line require-atomic-updates
     el.hidden = true
     say(problem, message)
     return outcome
