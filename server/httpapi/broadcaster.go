@@ -303,7 +303,7 @@ func (g gateway) events(rw http.ResponseWriter, r *http.Request) {
 	}
 	defer g.broadcaster.unsubscribe(sub)
 	h := rw.Header()
-	h.Set("Content-Type", "text/event-stream")
+	h.Set("Content-Type", eventsType)
 	h.Set("Cache-Control", "no-store")
 	h.Set("X-Accel-Buffering", "no") // or nginx holds the events back
 	extendDeadlines(rw, 0)

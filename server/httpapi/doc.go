@@ -29,5 +29,9 @@
 //
 // # Add a path
 //
-// Add a row to the table in routes.go, and write its handler. OpenAPI describes the path from the same row.
+// Add a row to the table in routes.go, and write its handler. OpenAPI describes the path from the same row. The schemas that the
+// row names are in openapi_components.json, and a new field of an answer belongs there too. Then call the operation in
+// openapi_integration_test.go, and run
+//
+//	go test -tags integration ./server/httpapi -run OpenAPI
 package httpapi

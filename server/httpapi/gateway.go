@@ -32,8 +32,11 @@ const (
 	pageMax         = 1000
 )
 
-// jsonType is the Content-Type of JSON.
-const jsonType = "application/json"
+// The Content-Types of JSON and of server-sent events.
+const (
+	jsonType   = "application/json"
+	eventsType = "text/event-stream"
+)
 
 // newCommand returns a command in the form that Broker.Call takes.
 func newCommand(parts ...string) [][]byte {

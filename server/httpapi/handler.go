@@ -51,7 +51,7 @@ func (g gateway) routeHandler(route *route) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		r = g.tolerate(route, r)
 		err := route.check(r.URL)
-		if err == nil && route.contentType == jsonType {
+		if err == nil && route.takesJSON {
 			err = convertJSONBody(w, r, requestBytesMax)
 		}
 		if err != nil {

@@ -2,6 +2,7 @@ package httpapi
 
 import (
 	"cmp"
+	_ "embed"
 	"encoding/json"
 	"net/http"
 	"slices"
@@ -9,80 +10,104 @@ import (
 	"strings"
 )
 
+// object is a JSON object in the OpenAPI document.
+type object = map[string]any
+
+// componentsJSON has the schemas that the routes name. Most answers are converted from RESP replies, and have no Go type from which
+// a schema could be derived. So the tests compare real answers with this file. The schemas of answers allow further fields, which
+// later versions may add.
+//
+//go:embed openapi_components.json
+var componentsJSON []byte
+
+// eventSchema is the only answer that is a stream. It describes the data of each event.
+const eventSchema = "event"
+
+// commonStatuses are statuses that every route can answer: to an unknown parameter, to a stranger, and under overload.
+var commonStatuses = []int{http.StatusBadRequest, http.StatusUnauthorized, http.StatusForbidden, http.StatusServiceUnavailable}
+
 // serveOpenAPI handles GET /v1/openapi.json. It describes all routes.
 func serveOpenAPI(w http.ResponseWriter, request *http.Request) {
-	paths := map[string]map[string]any{}
-	for _, r := range routes {
-		path := strings.ReplaceAll(r.path, "...}", "}")
-		verbs := r.verbs
-		if verbs == nil {
-			verbs = []string{""}
-		}
-		for _, verb := range verbs {
-			p := path
-			if verb != "" {
-				p += ":" + verb
-			}
-			if paths[p] == nil {
-				paths[p] = map[string]any{}
-			}
-			paths[p][strings.ToLower(r.method)] = r.operation(path, verb)
-		}
-	}
 	w.Header().Set("Content-Type", jsonType)
 	w.Header().Add("Vary", prefixHeader)
-	_ = json.NewEncoder(w).Encode(map[string]any{
-		"openapi": "3.1.0",
-		"info":    map[string]any{"title": "Disqo", "version": "1", "description": "Each request is a command of the RESP port; docs/commands.md says what they do."},
-		"servers": []any{map[string]any{"url": cmp.Or(forwardedPrefix(request), "/")}},
-		"paths":   paths,
-		"components": map[string]any{"schemas": map[string]any{"error": map[string]any{
-			"type": "object",
-			"properties": map[string]any{"error": map[string]any{
-				"type": "object", "properties": map[string]any{"code": map[string]any{"type": "string"}, "message": map[string]any{"type": "string"}},
-			}},
-		}}},
+	_ = json.NewEncoder(w).Encode(object{
+		"openapi":    "3.1.0",
+		"info":       object{"title": "Disqo", "version": "1", "description": "Each request is a command of the RESP port; docs/commands.md says what they do."},
+		"servers":    []object{{"url": cmp.Or(forwardedPrefix(request), "/")}},
+		"security":   []object{{"user": []string{}}, {"password": []string{}}, {}}, // the last is for a broker without a password
+		"paths":      describePaths(),
+		"components": describeComponents(),
 	})
 }
 
-// commonStatuses are statuses that every route can answer.
-var commonStatuses = []int{http.StatusUnauthorized, http.StatusForbidden}
+func describePaths() map[string]object {
+	paths := map[string]object{}
+	for _, r := range routes {
+		for _, o := range r.operations {
+			path := strings.ReplaceAll(r.path, "...}", "}")
+			if o.verb != "" {
+				path += ":" + o.verb
+			}
+			if paths[path] == nil {
+				paths[path] = object{}
+			}
+			paths[path][strings.ToLower(r.method)] = r.describe(&o, path)
+		}
+	}
+	return paths
+}
 
-// operation describes a method of a path. verb is "" if the path has no verbs.
-func (r *route) operation(path, verb string) map[string]any {
-	var params []map[string]any
+func describeComponents() (components map[string]object) {
+	if err := json.Unmarshal(componentsJSON, &components); err != nil {
+		panic(err) // a bug: the file is embedded in the program
+	}
+	components["schemas"]["options"] = optionsSchema(false)
+	components["schemas"]["newOptions"] = optionsSchema(true)
+	return components
+}
+
+// describe describes one operation of the route.
+func (r *route) describe(o *operation, path string) object {
+	var params []object
 	for _, name := range []string{"queue", "id", "name", "pattern"} {
 		if strings.Contains(path, "{"+name+"}") {
-			params = append(params, map[string]any{"name": name, "in": "path", "required": true, "schema": map[string]any{"type": "string"}})
+			params = append(params, object{"name": name, "in": "path", "required": true, "schema": object{"type": "string"}})
 		}
 	}
 	for _, p := range r.params {
-		if !p.belongsTo(verb) {
-			continue
+		if p.belongsTo(o.verb) {
+			params = append(params, object{"name": p.name, "in": "query", "description": p.description, "schema": object{"type": p.kind}})
 		}
-		params = append(params, map[string]any{"name": p.name, "in": "query", "description": p.description, "schema": map[string]any{"type": p.kind}})
 	}
-	responses := map[string]any{}
-	for _, s := range slices.Concat(r.statuses, commonStatuses) {
-		response := map[string]any{"description": http.StatusText(s)}
-		switch {
-		case s >= 400:
-			response["content"] = map[string]any{jsonType: map[string]any{"schema": map[string]any{"$ref": "#/components/schemas/error"}}}
-		case s != http.StatusNoContent:
-			response["content"] = map[string]any{jsonType: map[string]any{}}
+	responses := object{}
+	for _, status := range slices.Concat(r.statuses, commonStatuses) {
+		response := object{"description": http.StatusText(status)}
+		if status != http.StatusNoContent {
+			response["content"] = o.content(status)
 		}
-		responses[strconv.Itoa(s)] = response
+		responses[strconv.Itoa(status)] = response
 	}
-	op := map[string]any{"summary": r.summary, "responses": responses}
+	described := object{"operationId": o.id, "summary": o.summary, "responses": responses}
 	if params != nil {
-		op["parameters"] = params
+		described["parameters"] = params
 	}
-	if r.contentType != "" {
-		media := map[string]any{}
-		if strings.HasPrefix(path, settingsPath) {
-			media["schema"] = optionsSchema()
-		}
-		op["requestBody"] = map[string]any{"required": true, "content": map[string]any{r.contentType: media}}
+	if o.request != "" {
+		described["requestBody"] = object{"$ref": "#/components/requestBodies/" + o.request}
 	}
-	return op
+	return described
+}
+
+// content describes the body of an answer, by media type.
+func (o *operation) content(status int) object {
+	named := func(schema string) object { return object{"schema": object{"$ref": "#/components/schemas/" + schema}} }
+	failure := named(cmp.Or(o.failure, "error"))
+	switch {
+	case status == http.StatusUnauthorized, status == http.StatusForbidden: // access.go refuses with a text, and commands with JSON
+		return object{jsonType: failure, "text/plain": object{"schema": object{"type": "string"}}}
+	case status >= http.StatusBadRequest:
+		return object{jsonType: failure}
+	case o.answer == eventSchema:
+		return object{eventsType: named(o.answer)}
+	}
+	return object{jsonType: named(o.answer)}
 }

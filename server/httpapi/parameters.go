@@ -15,7 +15,7 @@ func (r *route) check(u *url.URL) error {
 	if err != nil {
 		return badRequest("a query that cannot be read: %v", err)
 	}
-	_, verb, _ := cutVerb(u.Path, r.verbs...)
+	verb := r.verbOf(u.Path)
 	var known []string
 	for _, p := range r.params {
 		if p.belongsTo(verb) {

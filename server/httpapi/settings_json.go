@@ -147,19 +147,36 @@ func (o *option) value(reply any) any {
 	return jsonValue(reply)
 }
 
-// optionsSchema describes the JSON of the options for OpenAPI.
-func optionsSchema() map[string]any {
-	types := map[optionKind]any{wholeNumber: "integer", byteCount: []string{"integer", "string"}, oneWord: "string", onOrOff: "boolean", numberPair: "object"}
-	integer := map[string]any{"type": "integer"}
-	properties := map[string]any{}
+// optionsSchema describes the JSON of the options for OpenAPI. A request must have an option, and only known ones. An answer may
+// have none, or those of a later version, and gives sizes only as numbers.
+func optionsSchema(isRequest bool) object {
+	properties := object{}
 	for _, o := range settingOptions {
-		schema := map[string]any{"type": types[o.kind], "description": o.description}
-		if o.kind == numberPair {
-			schema["properties"] = map[string]any{o.parts[0]: integer, o.parts[1]: integer}
-			schema["required"] = o.parts
-			schema["additionalProperties"] = false
-		}
+		schema := o.schema(isRequest)
+		schema["description"] = o.description
 		properties[o.field] = schema
 	}
-	return map[string]any{"type": "object", "properties": properties, "minProperties": 1, "additionalProperties": false}
+	if isRequest {
+		return object{"type": "object", "properties": properties, "additionalProperties": false, "minProperties": 1}
+	}
+	return object{"type": "object", "properties": properties}
+}
+
+func (o *option) schema(isRequest bool) object {
+	integer := object{"type": "integer", "format": "int64"}
+	switch {
+	case o.kind == onOrOff:
+		return object{"type": "boolean"}
+	case o.kind == oneWord: // only onExpire
+		return object{"type": "string", "enum": []string{"drop", "dead"}}
+	case o.kind == byteCount && isRequest:
+		return object{"type": []string{"integer", "string"}}
+	case o.kind == numberPair:
+		pair := object{"type": "object", "properties": object{o.parts[0]: integer, o.parts[1]: integer}, "required": o.parts}
+		if isRequest {
+			pair["additionalProperties"] = false
+		}
+		return pair
+	}
+	return integer
 }

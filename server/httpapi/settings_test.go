@@ -45,7 +45,7 @@ func TestSettingsRoundTrip(t *testing.T) {
 	s.must(404, "GET", "/v1/settings/mail:eu", "")
 
 	schema := s.must(200, "GET", "/v1/openapi.json", "")
-	for _, name := range []string{"paths", "/v1/settings/{pattern}", "put", "requestBody", "content", "application/json", "schema", "properties"} {
+	for _, name := range []string{"components", "schemas", "newOptions", "properties"} {
 		schema = field(schema, name)
 	}
 	require.Len(t, schema, len(field(setting, "options").(map[string]any)))

@@ -34,7 +34,7 @@ func (g gateway) tolerate(route *route, r *http.Request) *http.Request {
 	}
 	pairs := strings.Split(r.URL.RawQuery, "&")
 	old := params02[r.Pattern]
-	_, verb, _ := cutVerb(r.URL.Path, route.verbs...)
+	verb := route.verbOf(r.URL.Path)
 	kept := make([]string, 0, len(pairs))
 	last := map[string]string{}
 	for _, pair := range slices.Backward(pairs) {
