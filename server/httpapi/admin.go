@@ -44,7 +44,7 @@ func (g gateway) clients(w http.ResponseWriter, r *http.Request) {
 		client := map[string]any{}
 		for _, pair := range strings.Fields(line) {
 			name, value, _ := strings.Cut(pair, "=")
-			if n, err := strconv.ParseInt(value, 10, 64); err == nil && name != "name" {
+			if n, err := strconv.ParseInt(value, 10, 64); err == nil && name != "name" && name != "user" {
 				client[camelCase(name)] = n
 			} else {
 				client[camelCase(name)] = value

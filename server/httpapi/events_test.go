@@ -143,6 +143,17 @@ func TestEventsAndPassword(t *testing.T) {
 	require.Equal(t, 401, code)
 }
 
+func TestNamesOfClientsStayText(t *testing.T) {
+	t.Parallel()
+	s := start(t)
+	require.Equal(t, "+OK\r\n", s.c.Do("ACL", "SETUSER", "007", "on", ">secret", "+@all"))
+	require.Equal(t, "+OK\r\n", s.c.Do("AUTH", "007", "secret"))
+	require.Equal(t, "+OK\r\n", s.c.Do("CLIENT", "SETNAME", "08"))
+	client := field(s.must(200, "GET", "/v1/clients", ""), "clients").([]any)[0]
+	require.Equal(t, "007", field(client, "user"))
+	require.Equal(t, "08", field(client, "name"))
+}
+
 func TestAdminPages(t *testing.T) {
 	t.Parallel()
 	s := start(t, "--appendonly", "yes", "--slowlog-log-slower-than", "0")
