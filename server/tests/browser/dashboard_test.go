@@ -16,6 +16,20 @@ import (
 	"github.com/disqo/disqo/server/tests/servertest"
 )
 
+// The form keeps a body that the user types while the previous one is being added.
+func TestNextBodyIsKept(t *testing.T) {
+	t.Parallel()
+	c := servertest.Start(t, "--http-port", "0").Dial(t)
+	c.Job("mail", "waiting", "REPLICATE", "1")
+	b := open(t, c, "", false)
+	b.click("mail")
+	b.click("Add a job")
+	b.eval("{ const body = document.getElementById('add-body'); body.value = 'first'; body.form.requestSubmit(); body.value = 'next' }")
+	b.until("document.activeElement.id === 'add-body'") // the form has handled the answer
+	require.Equal(t, "next", b.eval("document.getElementById('add-body').value"))
+	require.Equal(t, ":2\r\n", c.Do("QLEN", "mail"))
+}
+
 // A user adds a job, and the page shows it without a reload. The user can also retry a dead job, and bury and delete
 // others.
 func TestUse(t *testing.T) {
