@@ -32,4 +32,6 @@
 //	repair.go           a new AOF from a damaged one (salvage*.go find what can still be read)
 //	aside.go            where the files of a damaged AOF are kept
 //	fs.go, os.go        the file system; memfs has one for tests that can lose power
+//
+// This package and those below it are not a library: any release may change them. Programs use package client.
 package aof

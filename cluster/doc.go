@@ -27,4 +27,6 @@
 //
 // Packages verdict, quorum, election, skew and rendezvous make decisions about the members, without I/O. Packages admission, bind,
 // network and socket serve all ports of a node. Package memnet is a network for tests.
+//
+// This package and those below it are not a library: any release may change them. Programs use package client.
 package cluster

@@ -13,4 +13,6 @@
 //   - link_twin.go: does another process have this node's id?
 //   - outbox.go, outbox_lane.go, outbox_state.go, outbox_conn.go: what waits to be sent to a node
 //   - node_index.go, node_map.go: short numbers for node ids, and finding them fast
+//
+// This package and those below it are not a library: any release may change them. Programs use package client.
 package replication

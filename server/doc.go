@@ -12,4 +12,6 @@
 // These packages help them: resp decodes commands and encodes replies. httpapi and beanstalk translate their protocols into
 // commands. config has the directives, and acl the rights. Small shared helpers are below internal, and the simulator and end-to-end
 // tests are below tests.
+//
+// This package and those below it are not a library: any release may change them. Programs use package client.
 package server

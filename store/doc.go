@@ -41,4 +41,6 @@
 //	named           tables in the order of their names
 //	planted         faults that tests can switch on
 //	internal        also data structures, and the rig of the tests (storetest)
+//
+// This package and those below it are not a library: any release may change them. Programs use package client.
 package store
