@@ -25,7 +25,7 @@ from kombu.utils.json import dumps
 from . import kombu_plugin  # noqa: F401  an import of this module is enough to know disqo://
 from . import (
     celery_attempts, celery_calls, celery_carrier, celery_chords, celery_followups, celery_keys, celery_process,
-    celery_retries, celery_tasks, celery_worker)
+    celery_retries, celery_tasks, celery_version, celery_worker)
 from .celery_admission import Admission
 from .celery_outbox import Step
 from .celery_rates import Rates
@@ -449,6 +449,7 @@ class Transport(virtual.Transport):  # type: ignore[misc]
         asynchronous=True, exchange_type=frozenset(["direct", "topic", "fanout"]))
 
     def __init__(self, client: Any, **kwargs: Any) -> None:
+        celery_version.warn_if_untested()
         client.transport_options = without_empty(client.transport_options)
         super().__init__(client, **kwargs)
         addresses, settings = _addresses(client), of_client(client, self.tls)
