@@ -33,10 +33,13 @@ async function isFree(port) {
   return free;
 }
 
-/** Linux takes none of these ports for the local end of a connection. Nodes speak to each other 10,000 above. */
+/**
+ * Linux takes none of these ports for the local end of a connection. Nodes speak to each other 10,000 above. The tests of
+ * the other languages use neither range.
+ */
 function freePort() {
   return until('a port is free', async () => {
-    const port = 2000 + Math.floor(Math.random() * 3000);
+    const port = 1024 + Math.floor(Math.random() * 976);
     return await isFree(port) && await isFree(port + 10000) && port;
   });
 }
@@ -54,8 +57,11 @@ async function startBroker(t, ...directives) {
     address,
     client,
     async start() {
-      child = spawn(process.env.DISQO || 'disqo', words, { stdio: 'ignore' });
-      await until('the broker answers', () => client.execute('PING').catch((error) => error.code === 'NOAUTH'));
+      let log = '';
+      child = spawn(process.env.DISQO || 'disqo', words, { stdio: ['ignore', 'ignore', 'pipe'] });
+      child.stderr.on('data', (data) => { log += data; });
+      await until('the broker answers', () => client.execute('PING').catch((error) => error.code === 'NOAUTH'))
+        .catch((error) => { throw new Error(`${error.message}. Its log:\n${log}`); });
     },
     async kill() {
       if (child.kill('SIGKILL')) {

@@ -120,14 +120,17 @@ final class Broker
     /**
      * Returns a port that is free, as is the one of the bus, 10000 above it. Linux takes neither for the local end
      * of a connection, and the tests of Python and Ruby have others. No port is used twice, because clients of
-     * earlier tests may still try it.
+     * earlier tests may still try it. Test processes that run at the same time have different slots, and so
+     * different ports.
      */
     private static function freePort(): int
     {
         static $next = null;
         $next ??= random_int(0, 1299);
+        // The bus ports stay below the Sentinel ports of Docker Compose.
+        $ports = range(15_000 + (int) getenv('DISQO_SLOT'), 16_299, (int) getenv('DISQO_SLOTS') ?: 1);
         do {
-            $port = 15_000 + $next++ % 1300; // the bus ports stay below the Sentinel ports of Docker Compose
+            $port = $ports[$next++ % count($ports)];
             $client = @stream_socket_server("tcp://127.0.0.1:$port");
             $bus = @stream_socket_server('tcp://127.0.0.1:' . ($port + 10_000));
         } while (!$client || !$bus);

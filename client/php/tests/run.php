@@ -1,16 +1,19 @@
 <?php
 
-/** Runs the tests, or those whose name contains the argument. Each file returns functions by name. */
+/** Runs the tests. An argument selects a file, or the tests whose name contains it. Each file returns them by name. */
 
 declare(strict_types=1);
 
 require __DIR__ . '/bootstrap.php';
 
+$argument = $argv[1] ?? '';
+$files = is_file($argument) ? [realpath($argument)] : glob(__DIR__ . '/*.test.php');
+$filter = is_file($argument) ? '' : $argument;
 $failures = 0;
-foreach (glob(__DIR__ . '/*.test.php') as $file) {
+foreach ($files as $file) {
     foreach (require $file as $name => $test) {
         $name = basename($file, '.test.php') . ": $name";
-        if (!str_contains($name, $argv[1] ?? '')) {
+        if (!str_contains($name, $filter)) {
             continue;
         }
         $start = microtime(true);

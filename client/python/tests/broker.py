@@ -17,7 +17,9 @@ PROGRAM = os.environ.get("DISQO", "disqo")
 JOIN = os.path.join(os.path.dirname(PROGRAM), "joincluster")
 
 # Linux takes none of these for the local end of a connection, and the tests of Ruby and PHP have others.
-_ports = iter(random.sample(range(20_000, 22_768), 2_768))
+# Test processes that run at the same time have different slots, and so different ports.
+_own_ports = range(20_000 + int(os.environ.get("DISQO_SLOT", 0)), 22_768, int(os.environ.get("DISQO_SLOTS", 1)))
+_ports = iter(random.sample(_own_ports, len(_own_ports)))
 
 
 def free_port() -> int:

@@ -9,7 +9,9 @@ class Broker
   PROGRAM = ENV.fetch("DISQO", "disqo")
   JOIN = PROGRAM.sub(%r{[^/]*\z}, "joincluster")
   LIMIT = 90 # seconds
-  PORTS = Queue.new((13_000..14_999).to_a.shuffle)
+  # Test processes that run at the same time have different slots, and so different ports.
+  FIRST_PORT = 13_000 + ENV.fetch("DISQO_SLOT", 0).to_i
+  PORTS = Queue.new(FIRST_PORT.step(14_999, ENV.fetch("DISQO_SLOTS", 1).to_i).to_a.shuffle)
 
   # Waits until the block returns something true, and returns that.
   def self.wait(what, limit: LIMIT)
