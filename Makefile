@@ -1,6 +1,6 @@
 # `make` alone lists what there is to make.
 .DEFAULT_GOAL := help
-.PHONY: help build image run test integration race lint vulnerabilities fuzz sim torture strikes disque-suite compare performance ratios against-libraries outbox-speed profile pgo pictures notices release ci clean
+.PHONY: help build image run test integration race lint vulnerabilities fuzz sim torture strikes disque-suite compare performance ratios against-libraries outbox-speed profile pgo pictures notices release packages ci ci-all clean
 
 FUZZSECONDS ?= 600
 SIMTIME ?= 60m
@@ -96,8 +96,14 @@ notices: ## write THIRD_PARTY_NOTICES again, after a change of go.mod
 release: ## make reproducible archives for all systems, or for TARGETS, in ./dist
 	bash .ci/release dist $(TARGETS)
 
-ci: ## all checks that a change has to pass
+packages: ## build the Python, Ruby, PHP and Node.js packages in ./dist
+	for language in python ruby php node; do bash .ci/build-packages dist/$$language $$language || exit; done
+
+ci: ## the gate: the checks that each change has to pass (20 minutes)
 	bash .ci/run
+
+ci-all: ## all checks, also those with new seeds (an hour)
+	bash .ci/run all
 
 clean: ## remove what was built, and the fuzz and test caches
 	rm -rf bin dist

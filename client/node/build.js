@@ -11,7 +11,7 @@ const { spawnSync } = require('node:child_process');
 const fs = require('node:fs');
 const path = require('node:path');
 
-// `.ci/run tools` puts the types into the last folder if Node.js is not Debian's own.
+// .ci/tools puts the types into the last folder if Node.js is not Debian's own.
 const LIBRARIES = [path.join(__dirname, 'node_modules'), '/usr/share/nodejs', '/usr/local/share/nodejs'];
 const TOOL_MISSING = 3;
 

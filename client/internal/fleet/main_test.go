@@ -99,7 +99,7 @@ func prepareDriver(t *testing.T, driver string) []string {
 	script := scripts[driver]
 	interpreter := servertest.Interpreter(t, script.language)
 	if script.probe != nil && exec.CommandContext(t.Context(), interpreter, script.probe...).Run() != nil {
-		servertest.Missing(t, "%s is not installed: .ci/run names its packages", driver)
+		servertest.Missing(t, "%s is not installed: .ci/tools names its packages", driver)
 	}
 	path, err := filepath.Abs(filepath.Join("testdata", script.file))
 	require.NoError(t, err)

@@ -29,7 +29,7 @@ var notByTestConsole = map[string]map[string]string{
 		"go run ./docs/examples/shop": "the shop's own test runs it",
 	},
 	"client/README.md": {
-		"go mod edit -replace github.com/disqo/disqo=../disqo": "needs a module beside a clone: .ci/packages runs it",
+		"go mod edit -replace github.com/disqo/disqo=../disqo": "needs a module beside a clone: .ci/installs runs it",
 	},
 	"docs/develop/outbox.md": {
 		"disqo-outbox postgres://": "needs a database: the tests of cmd/disqo-outbox run these commands with other addresses",
