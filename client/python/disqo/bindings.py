@@ -46,7 +46,11 @@ class Bindings:
                 "UNIQUE", hashlib.sha256(body.encode()).hexdigest()))
         if not commands:
             return
-        for command, reply in zip(commands, self._client.pipeline(commands, limit=_ADD_TIME + ANSWER_TIME)):
+        # A node hands a job with this TTL to the leader after its reply, and other processes could miss the job on
+        # its way. A read of the queue follows it there, and so ends when it has arrived.
+        reads = [("QPEEK", queue, 1, "LOCAL") for queue in dict.fromkeys(command[1] for command in commands)]
+        replies = self._client.pipeline([*commands, *reads], limit=_ADD_TIME + ANSWER_TIME)
+        for command, reply in zip(commands, replies):
             if isinstance(reply, Exception):
                 warn_once(f"other processes cannot see the binding {command[2]} in {command[1]}: {reply}")
 

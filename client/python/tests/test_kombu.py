@@ -331,6 +331,17 @@ def test_bindings_are_known_at_every_node_without_discovery(cluster: List[Broker
     assert sorted(drain(consumer, messages, 3)) == [0, 1, 2]
 
 
+def test_first_binding_has_reached_the_leader_when_it_is_declared(cluster: List[Broker], connect: Connect) -> None:
+    channels = [connect(node, discover=False).default_channel for node in cluster]
+    for i in range(300):
+        exchange = Exchange(f"news-{i}", "topic")
+        channel = channels[i % 3]
+        exchange(channel).declare()
+        channel.queue_bind("feeds", exchange.name, "a.*")
+        for node in cluster:
+            assert node.run("QPEEK", f"_kombu.binding.{exchange.name}", 1, "LOCAL")
+
+
 def test_message_with_retry_0_is_added_again_unless_its_consumer_has_got_it(broker: Broker, connect: Connect) -> None:
     connection = connect(broker, retry=0)
     send(connection, "q", "first", "second")
