@@ -14,6 +14,7 @@ import (
 	"github.com/redis/go-redis/v9"
 	"github.com/stretchr/testify/require"
 
+	"github.com/disqo/disqo/server/tests/seed"
 	"github.com/disqo/disqo/server/tests/servertest"
 )
 
@@ -47,7 +48,7 @@ Traceback (most recent call last):
 KeyError: 'customer_id'`
 
 // run adds and consumes jobs until ctx ends. It sends errors to failed.
-func (q *queueLoad) run(ctx context.Context, wg *sync.WaitGroup, failed chan<- error, addr string) {
+func (q *queueLoad) run(ctx context.Context, wg *sync.WaitGroup, failed chan<- error, addr string, rng *rand.Rand) {
 	client := func() *redis.Client {
 		return redis.NewClient(&redis.Options{Addr: addr, Protocol: 2, ClientName: q.worker, ReadTimeout: time.Minute})
 	}
@@ -91,7 +92,7 @@ func (q *queueLoad) run(ctx context.Context, wg *sync.WaitGroup, failed chan<- e
 				switch {
 				case q.name == "payments":
 					c.Do(ctx, "NACK", id, "REASON", outage)
-				case rand.Float64() < q.fails:
+				case rng.Float64() < q.fails:
 					c.Do(ctx, "NACK", id, "REASON", "503 Service Unavailable")
 				default:
 					c.Do(ctx, "ACKJOB", id)
@@ -131,8 +132,9 @@ func TestLooks(t *testing.T) {
 	}
 	setSchedule(t, c, "nightly-report", "CRON_TZ=Europe/Berlin 30 3 * * *", "reports", `{"report":"daily"}`, "0", "RETRY", "3600", "CATCHUP")
 	failed := make(chan error, 2*len(loads))
+	rng := seed.Rand(t)
 	for i := range loads {
-		loads[i].run(ctx, &load, failed, c.Conn.RemoteAddr().String())
+		loads[i].run(ctx, &load, failed, c.Conn.RemoteAddr().String(), rng)
 	}
 	require.Equal(t, "+out\r\n", c.Do("PAUSE", "billing", "out"))
 	servertest.Until(t, "there is a backlog", waitTimeout, func() bool { return c.Do("QLEN", "imports") != ":0\r\n" && c.Do("QLEN", "billing") != ":0\r\n" })

@@ -16,6 +16,8 @@ import (
 
 	"github.com/redis/go-redis/v9"
 	"github.com/stretchr/testify/require"
+
+	"github.com/disqo/disqo/server/tests/seed"
 )
 
 const (
@@ -82,7 +84,7 @@ func checkFaults(t *testing.T, f *cluster) {
 	p := f.p
 	ctx, cancel := context.WithTimeout(t.Context(), testTimeout)
 	t.Cleanup(cancel)
-	l := startLoad(ctx, f)
+	l := startLoad(ctx, f, seed.Rand(t))
 	t.Cleanup(func() {
 		l.endProducers()
 		l.endConsumers()

@@ -34,6 +34,7 @@ const (
 type load struct {
 	check   *torture.Checker
 	cluster *cluster
+	rng     *rand.Rand
 	noRepl  atomic.Int64 // ADDJOBs that returned NOREPL
 	last    atomic.Int64 // when the last job was delivered, in Unix nanoseconds
 
@@ -41,8 +42,8 @@ type load struct {
 	producing, consuming         sync.WaitGroup
 }
 
-func startLoad(ctx context.Context, f *cluster) *load {
-	l := &load{check: torture.NewChecker(), cluster: f}
+func startLoad(ctx context.Context, f *cluster, rng *rand.Rand) *load {
+	l := &load{check: torture.NewChecker(), cluster: f, rng: rng}
 	l.last.Store(time.Now().UnixNano())
 	var produce, consume context.Context
 	produce, l.stopProducers = context.WithCancel(ctx)
@@ -236,7 +237,7 @@ func (k *consumer) ack(ctx context.Context, c *redis.Client) error {
 	for i, j := range k.held {
 		if n, err := answers[i].Int(); err == nil {
 			check.Acked(j.number, n == 1 || c != k.from)
-		} else if rand.IntN(2) == 0 {
+		} else if k.load.rng.IntN(2) == 0 {
 			kept = append(kept, j)
 		}
 	}
