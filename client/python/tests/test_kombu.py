@@ -331,15 +331,18 @@ def test_bindings_are_known_at_every_node_without_discovery(cluster: List[Broker
     assert sorted(drain(consumer, messages, 3)) == [0, 1, 2]
 
 
-def test_first_binding_has_reached_the_leader_when_it_is_declared(cluster: List[Broker], connect: Connect) -> None:
+def test_first_binding_is_known_everywhere_as_soon_as_it_is_declared(cluster: List[Broker], connect: Connect) -> None:
     channels = [connect(node, discover=False).default_channel for node in cluster]
+    readers = [connect(node, discover=False).default_channel for node in cluster]
     for i in range(300):
         exchange = Exchange(f"news-{i}", "topic")
+        for reader in readers:
+            assert not reader.get_table(exchange.name)  # only the first read looks for copies too
         channel = channels[i % 3]
         exchange(channel).declare()
         channel.queue_bind("feeds", exchange.name, "a.*")
-        for node in cluster:
-            assert node.run("QPEEK", f"_kombu.binding.{exchange.name}", 1, "LOCAL")
+        for reader in readers:
+            assert reader.get_table(exchange.name), i
 
 
 def test_message_with_retry_0_is_added_again_unless_its_consumer_has_got_it(broker: Broker, connect: Connect) -> None:
