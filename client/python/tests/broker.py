@@ -116,8 +116,10 @@ class Broker:
     def frozen(self) -> Iterator[None]:
         """Let the broker accept connections, but answer nothing."""
         assert self._process
+        pid = self._process.pid
         self._process.send_signal(signal.SIGSTOP)
         try:
+            until(lambda: os.waitid(os.P_PID, pid, os.WSTOPPED | os.WNOHANG), "all threads of the broker have stopped")
             yield
         finally:
             self._process.send_signal(signal.SIGCONT)
