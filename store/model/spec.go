@@ -25,7 +25,7 @@ type Spec struct {
 	For        uint32           // seconds for which the key stays taken at least
 	SameLinks  bool             // if a link is lost while the key is claimed, the addition fails with ErrLinkLost
 
-	Displaces   bool // REPLACE: the job takes the place of those that have its key; see protocol/displacement.go
+	Displaces   bool // REPLACE: the job takes the place of those that have its key; see protocol/key_displacement.go
 	HasMaxDelay bool
 	MaxDelay    uint32 // seconds from the creation time that it inherits until it is queued at the latest
 

@@ -1,5 +1,5 @@
 // Package replacement counts the additions of a command that are not safe yet, and keeps the removals that wait for them. These may be
-// in several shards, so this is the one state that shards share. protocol/replacement.go says what it is for.
+// in several shards, so this is the one state that shards share. protocol/list_replacement.go says what it is for.
 package replacement
 
 import (

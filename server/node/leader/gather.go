@@ -12,7 +12,7 @@ import (
 )
 
 // The leader gathers the elements of all lists when its term begins, and whenever a follower comes or goes.
-// store/internal/protocol/gather.go says how. This file says when, and how fast.
+// store/internal/protocol/leader_gather.go says how. This file says when, and how fast.
 
 const (
 	followerWait = 2000 // milliseconds for which a new leader waits for peers that do not follow it yet

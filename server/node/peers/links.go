@@ -15,7 +15,7 @@ import (
 )
 
 // A link loses nothing while it lasts. So the store sends each copy once, and again only after a link was replaced
-// (store/internal/protocol/sending.go). This file notices when that has happened.
+// (store/internal/protocol/copy_sending.go). This file notices when that has happened.
 
 func (p *Peers) newLinks(o *Options) Links {
 	options := replication.Options{

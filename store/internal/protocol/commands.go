@@ -31,7 +31,7 @@ func (s *Shard) Add(now unit.Millis, spec *model.Spec, fx *model.Effects) (waits
 }
 
 // GiveUp ends the wait of a producer for copies; its Adder is not told. The job is withdrawn; see also
-// recall.go. ok is false if the producer does not wait any more, or if enough nodes hold the job: then it is added.
+// copy_recall.go. ok is false if the producer does not wait any more, or if enough nodes hold the job: then it is added.
 // Otherwise confirmed is the number of nodes that hold the job, and silent has those that were asked and did not answer.
 // The job of a model.Keeper stays, and its wait for a key goes on.
 func (s *Shard) GiveUp(now unit.Millis, id *jobid.ID, fx *model.Effects) (confirmed int, silent nodeset.Set, ok bool) {

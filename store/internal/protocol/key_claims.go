@@ -23,7 +23,7 @@ import (
 //   - Of two claims for a key at nodes that reach each other, at most one adds its job.
 //   - Nodes without a link are not asked, so each side of a partition may add one, and both run. Under the majority rule, a majority
 //     must answer.
-//   - A producer gets the id of an existing job only if that has the copies that the producer asked for (reconfirm.go).
+//   - A producer gets the id of an existing job only if that has the copies that the producer asked for (copy_reconfirm.go).
 //
 // Each claim has its own phase:
 //
@@ -100,7 +100,7 @@ const (
 	claimAsks                      // it waits for answers
 	claimGranted                   // the key is free, and AddJob is about to be called
 
-	// Only with REPLACE; see displacement.go.
+	// Only with REPLACE; see key_displacement.go.
 	claimAdds      // its job waits for copies
 	claimAdded     // that wait is over, and AddJob is about to be called again
 	claimDisplaces // it waits for the answers of its last round

@@ -12,7 +12,7 @@ import (
 // The jobs of a list are queued at the leader. A queue is a list while a node has jobs of it whose kind the leader serves,
 // or has a mark for it.
 // A queue with a limiter counts as one, too. It needs no mark, because all nodes know its rules.
-// passing.go brings them there.
+// leader_passing.go brings them there.
 
 // sweepList drops a list's mark when that has run out, shares its pause, and notes jobs that belong at the leader.
 func (s *Shard) sweepList(now unit.Millis, q *queues.Queue, fx *model.Effects) {

@@ -15,7 +15,7 @@ import (
 //	Stays ---> Leaves   Drain gives away each copy, except while a consumer has the job.
 //	  |          |
 //	  +-----> Stops     Retire does the same without an AOF. With one, it gives away only what others could deliver meanwhile, and
-//	                    LeaveCopies copies what no staying node holds. TakeBack ends it. See retire.go and stopping.go.
+//	                    LeaveCopies copies what no staying node holds. TakeBack ends it. See leave_retire.go and leave_stopping.go.
 //
 // It guarantees:
 //

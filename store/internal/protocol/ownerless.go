@@ -8,7 +8,7 @@ import (
 	"github.com/disqo/disqo/store/unit"
 )
 
-// These functions judge whether the owner of a job can still deliver it. takeover.go acts on that.
+// These functions judge whether the owner of a job can still deliver it. owner_takeover.go acts on that.
 
 // isGone reports whether another node cannot deliver jobs any more.
 func (s *Shard) isGone(node nodeset.Node) bool {

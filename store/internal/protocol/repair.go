@@ -10,7 +10,7 @@ import (
 )
 
 // Repair gives each job its REPLICATE copies back. If a holder is lost for good (View.Lost), was forgotten, or came back without its
-// copies, another holder makes a new copy, in the same way as ADDJOB does. A missing zone counts as a missing copy (zones.go).
+// copies, another holder makes a new copy, in the same way as ADDJOB does. A missing zone counts as a missing copy (copy_zones.go).
 //
 // It guarantees:
 //
@@ -40,7 +40,7 @@ import (
 //	SURPLUS  --------------------->  drops its copy
 //
 // If B has lost its data, it answers DROPPED instead. Either way the job keeps three copies, because only B is asked to drop one. If B has
-// the job queued or leased, it asks A to drop its copy instead; see surplus.go.
+// the job queued or leased, it asks A to drop its copy instead; see repair_surplus.go.
 type Repair struct {
 	shard *Shard
 

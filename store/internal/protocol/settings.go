@@ -10,7 +10,7 @@ import (
 	"github.com/disqo/disqo/store/wire"
 )
 
-// This file sends, repeats and expires the entries of the replicated table. table/settings.go stores them, and relay.go passes
+// This file sends, repeats and expires the entries of the replicated table. table/settings.go stores them, and settings_relay.go passes
 // on those of other nodes.
 
 // writeEntry merges an entry that this node has made, and sends it to all others. That includes nodes whose link does not

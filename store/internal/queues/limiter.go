@@ -11,7 +11,7 @@ import (
 
 // A queue with limits has a limiter between its jobs and its consumers. The limiter decides whether a job may be delivered now, and
 // which one. It is open only at the leader, or at a node that serves its own lists. The leader holds a copy of each job of
-// such a queue (protocol/gather.go), so it also sees the leases of earlier leaders.
+// such a queue (protocol/leader_gather.go), so it also sees the leases of earlier leaders.
 //
 // This file has the limits of the whole queue, and breaker.go has BREAKER. obstacle.go says why jobs wait.
 // groups.go derives from the jobs what the limiter must know about them.

@@ -30,7 +30,7 @@ type list struct {
 	passedAt   unit.Millis    // when a job was last handed over to the leader, in milliseconds
 	served     int32          // jobs that the leader serves, in whatever state
 	elements   int32          // those of them that are elements or members
-	unshared   bool           // the leader may lack some of its jobs; see protocol/sharing.go
+	unshared   bool           // the leader may lack some of its jobs; see protocol/leader_sharing.go
 	sharing    bool           // its other jobs are being copied to the leader
 	phase      wire.ListPhase // see list_phases.go
 	popped     int32          // elements that consumers of this node have

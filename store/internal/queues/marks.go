@@ -9,7 +9,7 @@ import (
 	"github.com/disqo/disqo/store/unit"
 )
 
-// A mark says that the leader serves a queue although it has no job here of a kind that says so. protocol/passing.go has the rules.
+// A mark says that the leader serves a queue although it has no job here of a kind that says so. protocol/leader_passing.go has the rules.
 
 // MarkLasts is for how many milliseconds a mark keeps a queue at the leader.
 const MarkLasts = 25_000

@@ -9,7 +9,7 @@ import (
 	"github.com/disqo/disqo/store/unit"
 )
 
-// Removal is the work that is left when many jobs have been detached from a queue. The Removals of a shard take turns; protocol/removals.go
+// Removal is the work that is left when many jobs have been detached from a queue. The Removals of a shard take turns; protocol/list_removals.go
 // has their steps.
 type Removal struct {
 	queue  string

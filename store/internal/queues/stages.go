@@ -9,7 +9,7 @@ import (
 )
 
 // The leader gathers a backlog in stages, and serves the queues of each stage as soon as it has them. For the others, all nodes behave
-// as if the leader did not serve yet. protocol/gather.go has the steps of a stage.
+// as if the leader did not serve yet. protocol/leader_gather.go has the steps of a stage.
 
 // staging is what a shard remembers about the stages.
 type staging struct {

@@ -18,7 +18,7 @@ import (
 //	leased            the node whose consumer has the job
 //	dead              all holders keep a dead job the same way, so CountsDead chooses one of them
 //
-// If that node is gone, the job's first successor counts it until a node has it again; see protocol/takeover.go.
+// If that node is gone, the job's first successor counts it until a node has it again; see protocol/owner_takeover.go.
 
 // countStandby adds n to the counts that depend on the copies of an active job.
 func (s *Registry) countStandby(h jobid.Handle, j *table.Slot, c *table.Copies, n int) {

@@ -220,7 +220,7 @@ func (s *Table) NumConfirmed(h jobid.Handle, c *Copies) (n int) {
 	return n
 }
 
-// Sent returns the pending holders of a job whose answer to a copy is still to come; see protocol/sending.go.
+// Sent returns the pending holders of a job whose answer to a copy is still to come; see protocol/copy_sending.go.
 func (s *Table) Sent(h jobid.Handle) nodeset.Set {
 	c := s.Copies(h)
 	if c == nil {

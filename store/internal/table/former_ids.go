@@ -6,7 +6,7 @@ import (
 	"github.com/disqo/disqo/store/nodeset"
 )
 
-// A holder that does not answer is left out of a move (protocol/moves.go), but may get a copy of the new id later. It may well
+// A holder that does not answer is left out of a move (protocol/list_moves.go), but may get a copy of the new id later. It may well
 // receive that copy, because a link can fail in one direction. So MOVED goes with the copy. Otherwise that holder would have
 // the job under two ids, and deliver both after a takeover.
 

@@ -64,7 +64,7 @@ func (s *Table) DeliveredAgain(h jobid.Handle, lapse LapsePlace) bool {
 	}
 	// A delivery by this node sets the flag. A lapse clears it, and so does a WORKING that takes the job from the queue.
 	ownDeliveryIntact := c.flags&FlagLeaseIntact != 0
-	// Another node has the present lease, or this one has taken it over from a node that is gone (protocol/adoption.go).
+	// Another node has the present lease, or this one has taken it over from a node that is gone (protocol/owner_adoption.go).
 	foreignLease := c.node != nodeset.Self || s.IsAdopted(h)
 
 	switch {

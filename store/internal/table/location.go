@@ -24,9 +24,9 @@ type Asked uint8
 const (
 	AskedNobody Asked = iota
 	Resting           // the retry clock has ended, but the job only waits at another node; see protocol/audit.go
-	ToAdopt           // the job is ownerless but not due, and waits for its turn; see protocol/adoption.go
+	ToAdopt           // the job is ownerless but not due, and waits for its turn; see protocol/owner_adoption.go
 	Adopting          // its holders have time to object
-	InLine            // the job is ownerless and due, and waits for its turn; see protocol/takeover.go
+	InLine            // the job is ownerless and due, and waits for its turn; see protocol/owner_takeover.go
 	AskedOne          // the node that is known to have the job; sometimes all
 	Deferred          // another node asked too and goes first; all are to be asked again
 	AskedAll

@@ -54,7 +54,7 @@ const (
 	syncReserve     = 1 << 15
 )
 
-// BecomeProvisional lets the origin of a new job recall this copy; see protocol/recall.go.
+// BecomeProvisional lets the origin of a new job recall this copy; see protocol/copy_recall.go.
 func (c *Copies) BecomeProvisional() { c.sync |= syncProvisional }
 
 // BecomeFirm undoes BecomeProvisional.

@@ -11,7 +11,7 @@ import (
 )
 
 // This file stores and records the entries of the replicated table (package settings), whatever their
-// kind. A shard has the entries whose names have one of its hashes. protocol/pauses.go, protocol/purge_broadcast.go, protocol/schedules.go
+// kind. A shard has the entries whose names have one of its hashes. protocol/pauses.go, protocol/purge_broadcast.go, protocol/settings_schedules.go
 // and protocol/settings.go write them.
 
 func entryRecordSize(e settings.Entry) int64 {

@@ -113,7 +113,7 @@ func (s *Table) IsStandby(h jobid.Handle) bool {
 	return j.state.In(standbyStates) && c != nil && j.retry > 0 && c.asked != AskNever
 }
 
-// IsAdopted reports whether this node owns a job in the state in which it took it over; see protocol/adoption.go.
+// IsAdopted reports whether this node owns a job in the state in which it took it over; see protocol/owner_adoption.go.
 func (s *Table) IsAdopted(h jobid.Handle) bool {
 	c := s.Copies(h)
 	return c != nil && c.flags&FlagAdopted != 0 && s.Slot(h).state.In(1<<StateDelayed|BusyStates)

@@ -7,7 +7,7 @@ import (
 	"github.com/disqo/disqo/store/jobid"
 )
 
-// IsWithheld reports whether other nodes must not hear of the removal of a job yet; see protocol/replacement.go.
+// IsWithheld reports whether other nodes must not hear of the removal of a job yet; see protocol/list_replacement.go.
 func (s *Table) IsWithheld(id *jobid.ID) bool {
 	if len(s.withheld) == 0 {
 		return false

@@ -10,7 +10,7 @@ import (
 )
 
 // An announcement says which node has a job: QUEUED, or LEASED with the time that is left. A holder passes on what it heard
-// about a third node. announce.go sends announcements, and this file decides what a received one changes. PROTOCOL.md has the rules.
+// about a third node. owner_announce.go sends announcements, and this file decides what a received one changes. PROTOCOL.md has the rules.
 //
 // When this node hears that another one has the job:
 //

@@ -72,7 +72,7 @@ func (s *Shard) HurryAck(now unit.Millis, id *jobid.ID, fx *model.Effects) {
 	}
 }
 
-// ForceAck is HurryAck without the need for a majority. earlier_copies.go says what happens when the other holders return.
+// ForceAck is HurryAck without the need for a majority. import_earlier_copies.go says what happens when the other holders return.
 func (s *Shard) ForceAck(now unit.Millis, id *jobid.ID, fx *model.Effects) {
 	s.deleteIfDetached(now, s.Table.Handle(id), fx)
 	if h := s.Table.Handle(id); s.Table.Is(id, table.StateAcked) {

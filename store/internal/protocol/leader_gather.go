@@ -33,7 +33,7 @@ import (
 //	                                                      QueueElements, when all have answered: queues x
 //	                                                      Serve
 //
-// The leader also gets a copy of every other job of a queue that it serves, and hears of all leases (sharing.go). An at-most-once job has
+// The leader also gets a copy of every other job of a queue that it serves, and hears of all leases (leader_sharing.go). An at-most-once job has
 // no copies, so it moves to the leader, in the same way as from a node that leaves. Jobs that ADDJOB has added take the usual ways: a
 // takeover, and then a handover. Under limits, QueueElements also takes those of a node that has failed.
 //

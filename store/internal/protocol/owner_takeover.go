@@ -28,7 +28,7 @@ import (
 //
 //	          consider           Ask            Complete, 250 ms later
 //	due:      --------> InLine  -----> AskedAll ----------------------> queued here
-//	not due:  --------> ToAdopt -----> Adopting ----------------------> owned here, in the same state (adoption.go)
+//	not due:  --------> ToAdopt -----> Adopting ----------------------> owned here, in the same state (owner_adoption.go)
 //
 // An announcement from an owner ends the takeover of its job in any phase. If the last owner can be reached, only it may say that it still
 // has the job (namesDoubtedOwner).
@@ -42,7 +42,7 @@ import (
 //	250 ms    queues the job
 //	          QUEUED  -------------------->  the job leaves the line; the others wait for another second
 //
-// If B makes no progress for a second, C asks. If both ask at once, the loser of the draw waits; see questions.go.
+// If B makes no progress for a second, C asks. If both ask at once, the loser of the draw waits; see owner_questions.go.
 type Takeover struct {
 	shard *Shard
 

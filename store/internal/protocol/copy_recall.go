@@ -17,7 +17,7 @@ import (
 //	ADDJOB UNIQUE k     REPLJOB ->    holds a provisional copy
 //	---- is cut off ----
 //	replies NOREPL                                          <- CLAIM     ADDJOB UNIQUE k
-//	                                  the copy is firm     CLAIMED ->    replies with the ID; see reconfirm.go
+//	                                  the copy is firm     CLAIMED ->    replies with the ID; see copy_reconfirm.go
 //	---- returns -------
 //	             DROPPED, Recall ->   keeps its copy, and takes over
 //

@@ -9,7 +9,7 @@ import (
 	"github.com/disqo/disqo/store/wire"
 )
 
-// An ownerless job that is delayed, leased or backing off goes through the line of takeover.go like any other. But its
+// An ownerless job that is delayed, leased or backing off goes through the line of owner_takeover.go like any other. But its
 // successor does not queue it. It adopts the job: it becomes the owner in the same state, until the same time.
 //
 // The former owner may return. It may know more, so the adopter gives way, for as long as nothing has happened

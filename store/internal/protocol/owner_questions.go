@@ -10,7 +10,7 @@ import (
 )
 
 // Only one holder of a job should have it in its queue or at a consumer. So before a holder queues its copy, it asks the
-// others (WILLQUEUE). The node that has the job answers with an announcement; see location.go. If two holders ask at
+// others (WILLQUEUE). The node that has the job answers with an announcement; see owner_location.go. If two holders ask at
 // the same time, one waits for the other. PROTOCOL.md has an example and the rules.
 
 // askAllEvery is how often all holders are asked at once instead of one: each eighth time. After a partition, different
