@@ -47,10 +47,10 @@ type Spec struct {
 	Restored *Restored // nil unless the job comes from an export
 
 	// Only the store sets these.
-	Unattended  bool                 // see KeepWaiting
-	OnlyAsks    bool                 // see AskForKey
-	FirstLeader nodeset.Node         // a node that may have added the job too; Self: none. See protocol/list_repeats.go
-	Place       func(h jobid.Handle) // gives the job with that handle its position in a list, instead of Side
+	KeepsWaiting bool                 // see KeepWaiting
+	OnlyAsks     bool                 // see AskForKey
+	FirstLeader  nodeset.Node         // a node that may have added the job too; Self: none. See protocol/list_repeats.go
+	Place        func(h jobid.Handle) // gives the job with that handle its position in a list, instead of Side
 }
 
 // IsMember reports whether the job is a member of a sorted set.

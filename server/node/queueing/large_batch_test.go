@@ -38,7 +38,7 @@ func TestLargeBatchTellsHoldersInSteps(t *testing.T) {
 				jobs = append(jobs, *j)
 				return true
 			})
-			untold := func() (n int) {
+			uninformed := func() (n int) {
 				followers[1].Shards.ByQueue(big).Read(func(s *store.Shard) {
 					for i := range jobs {
 						if j, ok := s.Queues.Get(&jobs[i].ID); ok && j.State != model.Acked {
@@ -60,7 +60,7 @@ func TestLargeBatchTellsHoldersInSteps(t *testing.T) {
 				require.Zero(t, leader.Shards.QueueLen(big))
 				require.Equal(t, len(test.moved), leader.Shards.QueueLen(renamed))
 				if c.Now < began+300 {
-					require.GreaterOrEqual(t, untold(), length-4*step)
+					require.GreaterOrEqual(t, uninformed(), length-4*step)
 				} else {
 					silent.Receive = receive
 					c.Wire = append(unread, c.Wire...)
@@ -68,7 +68,7 @@ func TestLargeBatchTellsHoldersInSteps(t *testing.T) {
 				}
 			}
 			require.NoError(t, atomically(leader.Node, test.do, big, renamed))
-			require.Zero(t, untold())
+			require.Zero(t, uninformed())
 			require.False(t, leader.Shards.HasLongWork())
 
 			c.Run(10 * time.Second)

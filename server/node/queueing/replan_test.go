@@ -79,7 +79,7 @@ func TestCongestionDoesNotLowerSync(t *testing.T) {
 	require.Empty(t, *ends)
 }
 
-func TestUnattendedJobOutlastsALackOfNodes(t *testing.T) {
+func TestJobThatKeepsWaitingOutlastsALackOfNodes(t *testing.T) {
 	t.Parallel()
 	c, id, ends := addUnanswered(t, model.Spec{Repl: 2})
 	c.Nodes[0].Queues.KeepWaiting(&id)

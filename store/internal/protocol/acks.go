@@ -116,10 +116,10 @@ func (s *Shard) collect(now unit.Millis, h jobid.Handle, fx *model.Effects) {
 		id := *j.ID()
 		deleted := s.Table.WasDeleted(h)
 		cutoff := s.Table.CutoffOf(h)
-		untraced := c.Is(table.FlagUntraced)
+		holderUnknown := c.Is(table.FlagHolderUnknown)
 		s.sendAfterAOF(s.Table.Others(h), s.reused.DelJob(wire.DelJob{ID: id, Deleted: deleted, Cutoff: cutoff}), fx)
 		s.drop(now, h, fx)
-		if untraced {
+		if holderUnknown {
 			s.keepOrphanAck(now, &id, ack{deleted: deleted, end: s.endOf(now, &id), cutoff: cutoff}, fx)
 		}
 		return
@@ -242,7 +242,7 @@ func (s *Shard) sendGotAck(to nodeset.Node, id *jobid.ID, known bool, fx *model.
 // acknowledgement.
 func (s *Shard) noteUnknown(h jobid.Handle) {
 	if j := s.Table.Slot(h); j.State() == table.StateAcked && j.Retry() == 0 && j.WasDelivered() {
-		s.Table.Copies(h).Mark(table.FlagUntraced)
+		s.Table.Copies(h).Mark(table.FlagHolderUnknown)
 	}
 }
 

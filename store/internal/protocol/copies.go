@@ -29,8 +29,8 @@ func (s *Shard) startCopies(now unit.Millis, h jobid.Handle, j *table.Slot, spec
 	if spec.DefaultSync {
 		c.Mark(table.FlagDefaultSync)
 	}
-	if spec.Unattended {
-		c.Mark(table.FlagUnattended)
+	if spec.KeepsWaiting {
+		c.Mark(table.FlagKeepsWaiting)
 	}
 	if spec.Reserve {
 		c.UseReserve()

@@ -32,7 +32,7 @@ func (s *Shard) reconfirm(now unit.Millis, h jobid.Handle, sync uint16, adder mo
 	s.adders[h] = adder
 	s.doubtConfirmed(h, s.Table.Others(h))
 	s.Queues.Reschedule(h, func() {
-		c.Unmark(table.FlagUnattended | table.FlagDraining)
+		c.Unmark(table.FlagKeepsWaiting | table.FlagDraining)
 		c.Mark(table.FlagDefaultSync)
 		c.RequireCopies(sync)
 		c.StartRepair(now)

@@ -54,7 +54,7 @@ func (s *Shard) lowerSync(h jobid.Handle) bool {
 func (s *Shard) endHopelessWait(now unit.Millis, h jobid.Handle, fx *model.Effects) (over bool) {
 	c := s.Table.Copies(h)
 	v := s.Table.View()
-	if s.adders[h] == nil || c.Is(table.FlagUnattended) || v.Minority || planted.Is(planted.EndlessWait) {
+	if s.adders[h] == nil || c.Is(table.FlagKeepsWaiting) || v.Minority || planted.Is(planted.EndlessWait) {
 		return false
 	}
 	confirmed := s.Table.Confirmed(h)
@@ -80,7 +80,7 @@ func (s *Shard) endHopelessWait(now unit.Millis, h jobid.Handle, fx *model.Effec
 // waiting for nodes that do.
 func (s *Shard) withdrawUnlessKept(now unit.Millis, h jobid.Handle, adder model.Adder, fx *model.Effects) (withdrawn bool) {
 	c := s.Table.Copies(h)
-	replaces := keeps(adder) || c.Is(table.FlagUnattended)
+	replaces := keeps(adder) || c.Is(table.FlagKeepsWaiting)
 	if !replaces && c.IsProvisional() {
 		s.drop(now, h, fx) // which recalls it
 		return true
@@ -89,7 +89,7 @@ func (s *Shard) withdrawUnlessKept(now unit.Millis, h jobid.Handle, adder model.
 		s.discard(now, h, fx)
 		return true
 	}
-	c.Mark(table.FlagUnattended)
+	c.Mark(table.FlagKeepsWaiting)
 	c.RequireCopies(1)
 	s.Queues.ExpectCopies(h, 0)
 	if !c.Is(table.FlagExternal) {
@@ -108,7 +108,7 @@ func (s *Shard) KeepWaiting(id *jobid.ID) {
 	if s.Claims.has(id) {
 		s.Claims.keepWaiting(id)
 	} else if s.Table.Is(id, table.StateWaitRepl) {
-		s.Table.Copies(s.Table.Handle(id)).Mark(table.FlagUnattended)
+		s.Table.Copies(s.Table.Handle(id)).Mark(table.FlagKeepsWaiting)
 	}
 }
 

@@ -41,7 +41,7 @@ func (s *Shard) Presence(now unit.Millis, id *jobid.ID, mayUse func(queue string
 		return model.HasResult
 	case h != 0 && s.isSettled(now, h):
 		return model.Present
-	case h != 0, s.Claims.has(id), s.Table.IsWithheld(id), expired != nil && !expired.untold.Empty():
+	case h != 0, s.Claims.has(id), s.Table.IsWithheld(id), expired != nil && !expired.uninformed.Empty():
 		return model.Unsettled
 	}
 	return model.Absent

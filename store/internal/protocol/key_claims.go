@@ -518,7 +518,7 @@ func (k *Claims) giveUp(now unit.Millis, id *jobid.ID, fx *model.Effects) (silen
 }
 
 // keepWaiting is Shard.KeepWaiting for a job that waits for its key.
-func (k *Claims) keepWaiting(id *jobid.ID) { k.byID[*id].spec.Unattended = true }
+func (k *Claims) keepWaiting(id *jobid.ID) { k.byID[*id].spec.KeepsWaiting = true }
 
 // flush tells all producers that their jobs are removed. The caller replaces the Claims next.
 func (k *Claims) flush(fx *model.Effects) {

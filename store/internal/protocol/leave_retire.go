@@ -77,8 +77,8 @@ func (l *Leaving) retireAcked(now unit.Millis, h jobid.Handle, how model.Retirem
 func (l *Leaving) retireUpdate(now unit.Millis, h jobid.Handle, how model.Retirement, fx *model.Effects) bool {
 	s := l.shard
 	informing := s.Table.IsInforming(h)
-	untold := informing && (how.FirstRound || s.Table.Attributes(h).InformTries() == 0) // 0: a holder is new
-	if untold {
+	uninformed := informing && (how.FirstRound || s.Table.Attributes(h).InformTries() == 0) // 0: a holder is new
+	if uninformed {
 		s.informNext(now, h, s.Table.Attributes(h), fx)
 	}
 	know := s.Table.Informed(h)

@@ -25,14 +25,14 @@ type expiredLists struct {
 }
 
 type expiredList struct {
-	stamp   unit.Millis // of the expiry time that has passed
-	ids     []jobid.ID
-	cutoff  wire.Cutoff // spares the jobs that were imported again since
-	heard   nodeset.Set // nodes that were gathered since, and knew of no later change
-	untold  nodeset.Set // holders that may still have the jobs
-	telling nodeset.Set // those of them that are being told,
-	told    int         // and of how many jobs so far
-	toldAt  unit.Millis
+	stamp      unit.Millis // of the expiry time that has passed
+	ids        []jobid.ID
+	cutoff     wire.Cutoff // spares the jobs that were imported again since
+	heard      nodeset.Set // nodes that were gathered since, and knew of no later change
+	uninformed nodeset.Set // holders that may still have the jobs
+	telling    nodeset.Set // those of them that are being told,
+	told       int         // and of how many jobs so far
+	toldAt     unit.Millis
 }
 
 const (
@@ -101,7 +101,7 @@ func (s *Shard) gatheredHolders(now unit.Millis) nodeset.Set {
 
 // dropExpired drops this node's copy of a job of an expiredList.
 func (s *Shard) dropExpired(now unit.Millis, h jobid.Handle, list *expiredList, fx *model.Effects) {
-	list.untold = list.untold.Or(s.Table.Others(h))
+	list.uninformed = list.uninformed.Or(s.Table.Others(h))
 	s.end(h, wire.Gone, noDeathHere, fx)
 	s.Table.FreeKey(s.Table.Slot(h).ID(), fx)
 	s.drop(now, h, fx)
@@ -121,14 +121,14 @@ func (s *Shard) dropIfExpired(now unit.Millis, h jobid.Handle, fx *model.Effects
 // again, and ends this node's new copy too.
 func (s *Shard) noteLateCopy(from nodeset.Node, id *jobid.ID) {
 	if list := s.expired.jobs[*id]; list != nil {
-		list.untold = list.untold.With(from)
+		list.uninformed = list.uninformed.With(from)
 	}
 }
 
-// untoldOfExpiry returns the holders that do not know yet that a list has expired. They must keep the time that they have.
-func (s *Shard) untoldOfExpiry(name string) nodeset.Set {
+// uninformedOfExpiry returns the holders that do not know yet that a list has expired. They must keep the time that they have.
+func (s *Shard) uninformedOfExpiry(name string) nodeset.Set {
 	if list, ok := s.expired.byName.Get(name); ok {
-		return list.untold
+		return list.uninformed
 	}
 	return nodeset.Set{}
 }
@@ -146,7 +146,7 @@ func (s *Shard) noteRenewal(from nodeset.Node, m *wire.List) {
 		return
 	}
 	unknownHolder := s.expired.jobs[m.Element] == list && !list.heard.Has(from) // a heard node repeats this leader's changes
-	if list.untold.Has(from) || unknownHolder {
+	if list.uninformed.Has(from) || unknownHolder {
 		s.forgetExpired(string(m.Queue), list)
 	}
 }
@@ -183,8 +183,8 @@ func (s *Shard) TellExpired(now unit.Millis, fx *model.Effects) {
 	var done []string
 	for name, list := range s.expired.byName.Scan {
 		list.heard = list.heard.Or(gathered)
-		list.untold = list.untold.And(s.Table.View().Known)
-		if list.untold.Empty() {
+		list.uninformed = list.uninformed.And(s.Table.View().Known)
+		if list.uninformed.Empty() {
 			if now-list.toldAt > expiredLasts {
 				done = append(done, name)
 			}
@@ -192,7 +192,7 @@ func (s *Shard) TellExpired(now unit.Millis, fx *model.Effects) {
 		}
 		list.toldAt = now
 		if list.telling.Empty() || !list.telling.In(gathered) {
-			list.telling = list.untold.And(gathered)
+			list.telling = list.uninformed.And(gathered)
 			list.told = 0
 		}
 		if !list.telling.Empty() && len(fx.Outbox.Buf) < model.MaxOutbox {
@@ -217,7 +217,7 @@ func (s *Shard) tellExpiredList(now unit.Millis, name string, list *expiredList,
 		s.sendAfterAOF(list.telling, &wire.DelJob{ID: *id, Deleted: true, FreeKey: true, Cutoff: list.cutoff}, fx)
 	}
 	told := list.telling
-	list.untold = list.untold.Minus(told)
+	list.uninformed = list.uninformed.Minus(told)
 	list.telling = nodeset.Set{}
 	if q := s.Queues.Named(name); q != nil && q.HasExpiry() { // the list has begun anew
 		s.sendList(now, q, jobid.ID{}, told, fx)

@@ -117,7 +117,7 @@ func relocate(now unit.Millis, from, to *Shard, h jobid.Handle, q *queues.Queue,
 			c.Mark(table.FlagDefaultSync)
 		}
 	}
-	table.PassUntold(&from.Table, &to.Table, h, newH)
+	table.PassUninformed(&from.Table, &to.Table, h, newH)
 	passAwaited(from, to, old.ID(), &m.Moved)
 	to.awaitCopies(&m.Moved, fx.Replacement, fx)
 	if !job.Holders.In(to.Table.Holders(newH)) {
@@ -232,7 +232,7 @@ func (s *Shard) TellMoved(now unit.Millis, to *Shard, m *model.Moved, fx *model.
 	if m.To.Empty() {
 		return
 	}
-	to.Table.ForgetUntold(newH, m.To)
+	to.Table.ForgetUninformed(newH, m.To)
 	job := to.toWire(now, newH)
 	job.Body = nil
 	job.Delay = 0

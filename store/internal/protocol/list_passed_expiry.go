@@ -21,8 +21,8 @@ func (s *Shard) beginExpiry(now unit.Millis, q *queues.Queue, fx *model.Effects)
 // endExpiry ends the Removal of an expired list, unless further elements may arrive or TellExpired is at work.
 func (s *Shard) endExpiry(now unit.Millis, r *queues.Removal, fx *model.Effects) {
 	decides := s.Table.View().Role.Decides()
-	untold := s.untoldOfExpiry(r.Queue()).And(s.gatheredHolders(now))
-	if goesOn := s.Table.View().Gathering || !untold.Empty(); decides && goesOn {
+	uninformed := s.uninformedOfExpiry(r.Queue()).And(s.gatheredHolders(now))
+	if goesOn := s.Table.View().Gathering || !uninformed.Empty(); decides && goesOn {
 		return
 	}
 	s.Queues.EndRemoval(r)
@@ -60,6 +60,6 @@ func (s *Shard) endPassedExpiry(now unit.Millis, q *queues.Queue, fx *model.Effe
 // sendExpiryAtOnce announces a time twice: ahead of later copies, and behind the earlier announcements that wait for the AOF.
 func (s *Shard) sendExpiryAtOnce(now unit.Millis, q *queues.Queue, fx *model.Effects) {
 	to := s.Table.View().Connected
-	s.send(to.Minus(s.untoldOfExpiry(q.Name())), listMessage(now, q, jobid.ID{}), fx)
+	s.send(to.Minus(s.uninformedOfExpiry(q.Name())), listMessage(now, q, jobid.ID{}), fx)
 	s.sendList(now, q, jobid.ID{}, to, fx)
 }

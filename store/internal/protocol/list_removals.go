@@ -43,7 +43,7 @@ func (s *Shard) RemoveNext(now unit.Millis, r *queues.Removal, n int, fx *model.
 		s.Queues.TakeDetached(h)
 		s.purgeJob(now, h, s.Queues.JobQueue(s.Table.Slot(h)), model.Purgeable, fx)
 	})
-	r.Untold = append(r.Untold, s.Queues.EndDeferring()...)
+	r.Uninformed = append(r.Uninformed, s.Queues.EndDeferring()...)
 	return r.Len()
 }
 
@@ -83,10 +83,10 @@ func (s *Shard) continueRemoval(now unit.Millis, r *queues.Removal, n int, fx *m
 	case r.IsDone():
 	case s.awaitsReplacement(now, r):
 		r.ConfirmedIn = s.Queues.ConfirmingStep()
-	case len(r.Untold) > 0:
-		used = min(n, len(r.Untold))
-		s.TellDeferred(now, r.Untold[:used], fx)
-		r.Untold = r.Untold[used:]
+	case len(r.Uninformed) > 0:
+		used = min(n, len(r.Uninformed))
+		s.TellDeferred(now, r.Uninformed[:used], fx)
+		r.Uninformed = r.Uninformed[used:]
 		r.ConfirmedIn = s.Queues.ConfirmingStep()
 	case r.Len() > 0:
 		used = s.deleteNext(r, n, fx, func(h jobid.Handle) { s.deleteDetached(now, r, h, fx) })

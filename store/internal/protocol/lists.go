@@ -51,7 +51,7 @@ func (s *Shard) changeExpiry(now unit.Millis, q *queues.Queue, at unit.Millis, f
 // sendList tells nodes about a list. element is the id of a job that they must have, or zeros. The message waits for the
 // AOF, so that it does not overtake the announcement of a job that was moved to the list.
 func (s *Shard) sendList(now unit.Millis, q *queues.Queue, element jobid.ID, to nodeset.Set, fx *model.Effects) {
-	s.sendAfterAOF(to.And(s.Table.View().Connected).Minus(s.untoldOfExpiry(q.Name())), listMessage(now, q, element), fx)
+	s.sendAfterAOF(to.And(s.Table.View().Connected).Minus(s.uninformedOfExpiry(q.Name())), listMessage(now, q, element), fx)
 }
 
 func listMessage(now unit.Millis, q *queues.Queue, element jobid.ID) *wire.List {

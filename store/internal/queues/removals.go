@@ -17,7 +17,7 @@ type Removal struct {
 	jobs   []jobid.Handle // some may have left the Removal since
 	done   bool
 
-	Untold      []jobid.ID // deleted jobs whose holders have yet to be told
+	Uninformed  []jobid.ID // deleted jobs whose holders have yet to be told
 	Last        jobid.ID   // the job that was deleted last
 	ConfirmedIn uint64     // when this step begins, the holders have confirmed all so far
 
@@ -148,7 +148,7 @@ func (s *Registry) EndRemoval(r *Removal) {
 
 func (r *Removal) end() {
 	r.jobs = nil
-	r.Untold = nil
+	r.Uninformed = nil
 	r.done = true
 }
 

@@ -54,22 +54,22 @@ type Flags uint16
 
 // The flags.
 const (
-	flagPresent     Flags = 1 << iota // the job has copies: this is not an empty place
-	FlagSpreading                     // this node makes copies until enough nodes hold the job
-	FlagExternal                      // this node holds no copy itself
-	FlagDraining                      // another node was asked to take over this node's copy
-	flagWide                          // Table.wide has more holders
-	FlagHandingOver                   // given away by a node that stops, and not yet answered; see Retire
-	FlagUnlocated                     // since its start or freeze, this node has not heard who owns the job
-	FlagRepairing                     // with FlagSpreading: a copy was lost; see protocol/repair.go
-	FlagDeleted                       // of an acknowledged job: it was deleted or moved to another queue, not done
-	FlagUntraced                      // of an acknowledged at-most-once job: it may be at a node that is not among its holders
-	FlagLeaseIntact                   // the lease of the latest delivery by this node has not run out here
-	FlagUnclaimed                     // the job waits at another node, and no consumer is known to have had it since
-	FlagAdopted                       // this node has taken over the delay, lease or back-off from an owner that may return
-	FlagInherited                     // the job is ownerless, and this node counts it for the cluster
-	FlagDefaultSync                   // see Spec.DefaultSync
-	FlagUnattended                    // see KeepWaiting
+	flagPresent       Flags = 1 << iota // the job has copies: this is not an empty place
+	FlagSpreading                       // this node makes copies until enough nodes hold the job
+	FlagExternal                        // this node holds no copy itself
+	FlagDraining                        // another node was asked to take over this node's copy
+	flagWide                            // Table.wide has more holders
+	FlagHandingOver                     // given away by a node that stops, and not yet answered; see Retire
+	FlagUnlocated                       // since its start or freeze, this node has not heard who owns the job
+	FlagRepairing                       // with FlagSpreading: a copy was lost; see protocol/repair.go
+	FlagDeleted                         // of an acknowledged job: it was deleted or moved to another queue, not done
+	FlagHolderUnknown                   // of an acknowledged at-most-once job: it may be at a node that is not among its holders
+	FlagLeaseIntact                     // the lease of the latest delivery by this node has not run out here
+	FlagUnclaimed                       // the job waits at another node, and no consumer is known to have had it since
+	FlagAdopted                         // this node has taken over the delay, lease or back-off from an owner that may return
+	FlagInherited                       // the job is ownerless, and this node counts it for the cluster
+	FlagDefaultSync                     // see Spec.DefaultSync
+	FlagKeepsWaiting                    // see KeepWaiting
 )
 
 // Wait is a reason why a job stays in its state.
@@ -157,8 +157,8 @@ func (s *Table) dropCopies(h jobid.Handle) {
 	if c.flags&flagWide != 0 {
 		delete(s.wide, h)
 	}
-	if len(s.untold) > 0 {
-		delete(s.untold, h)
+	if len(s.uninformed) > 0 {
+		delete(s.uninformed, h)
 	}
 	*c = Copies{}
 	s.charge(s.Slot(h), -copiesSize)

@@ -16,45 +16,45 @@ type formerID struct {
 	holders nodeset.Set
 }
 
-// PassUntold is called when the job h of from has become the job newH of to. It notes the holders that are left out.
-func PassUntold(from, to *Table, h, newH jobid.Handle) {
+// PassUninformed is called when the job h of from has become the job newH of to. It notes the holders that are left out.
+func PassUninformed(from, to *Table, h, newH jobid.Handle) {
 	holders := from.Others(h)
-	from.ForgetUntold(h, holders)
-	untold := from.untold[h]
-	delete(from.untold, h)
+	from.ForgetUninformed(h, holders)
+	uninformed := from.uninformed[h]
+	delete(from.uninformed, h)
 	if silent := holders.Minus(to.Holders(newH)); !silent.Empty() {
-		untold = append(untold, formerID{id: from.Slot(h).id, holders: silent})
+		uninformed = append(uninformed, formerID{id: from.Slot(h).id, holders: silent})
 	}
-	if len(untold) > 0 && to.Copies(newH) != nil {
-		to.untold[newH] = untold
+	if len(uninformed) > 0 && to.Copies(newH) != nil {
+		to.uninformed[newH] = uninformed
 	}
 }
 
 // SendMovedAfter is called after a job was sent to some nodes. The caller of the change must call TellMoved.
 func (s *Table) SendMovedAfter(h jobid.Handle, to nodeset.Set, fx *model.Effects) {
-	if len(s.untold) == 0 {
+	if len(s.uninformed) == 0 {
 		return
 	}
-	for _, former := range s.untold[h] {
+	for _, former := range s.uninformed[h] {
 		if nodes := former.holders.And(to); !nodes.Empty() {
 			fx.Moved = append(fx.Moved, model.Moved{Old: former.id, New: s.Slot(h).id, To: nodes})
 		}
 	}
-	s.ForgetUntold(h, to) // if the message is lost, the timer of the old id goes on
+	s.ForgetUninformed(h, to) // if the message is lost, the timer of the old id goes on
 }
 
-// ForgetUntold notes that some nodes need no MOVED with their copy of a job.
-func (s *Table) ForgetUntold(h jobid.Handle, nodes nodeset.Set) {
-	rest := s.untold[h][:0]
-	for _, former := range s.untold[h] {
+// ForgetUninformed notes that some nodes need no MOVED with their copy of a job.
+func (s *Table) ForgetUninformed(h jobid.Handle, nodes nodeset.Set) {
+	rest := s.uninformed[h][:0]
+	for _, former := range s.uninformed[h] {
 		former.holders = former.holders.Minus(nodes)
 		if !former.holders.Empty() {
 			rest = append(rest, former)
 		}
 	}
 	if len(rest) == 0 {
-		delete(s.untold, h)
+		delete(s.uninformed, h)
 	} else {
-		s.untold[h] = rest
+		s.uninformed[h] = rest
 	}
 }

@@ -49,7 +49,7 @@ type Table struct {
 	poppedScore     wire.Attributes // and its attributes
 	seed            uint64          // of Random
 	wide            map[jobid.Handle]wide
-	untold          map[jobid.Handle][]formerID // for each moved job, the nodes that were not sent MOVED; each is in one entry
+	uninformed      map[jobid.Handle][]formerID // for each moved job, the nodes that were not sent MOVED; each is in one entry
 	withheld        map[jobid.ID]struct{}       // removals that other nodes must not hear of yet
 
 	since     uint32      // the first segment of the AOF
@@ -113,7 +113,7 @@ func (s *Table) Init(now unit.Millis, queueName func(num uint32) string, touchQu
 	s.wide = nil
 	s.tokens = map[jobid.ID]jobToken{}
 	s.ties = map[jobid.ID]wire.Tie{}
-	s.untold = map[jobid.Handle][]formerID{}
+	s.uninformed = map[jobid.Handle][]formerID{}
 	s.keys = unique.NewTable()
 	s.keysOldUntil = 0
 }
