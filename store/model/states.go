@@ -1,7 +1,7 @@
 package model
 
 // State is the word that replies and the AOF have for the state of a job. The names and their order are part of the protocol. The store
-// itself uses JobState.
+// itself uses jobstate.State.
 type State uint8
 
 // The states that clients see.

@@ -1,6 +1,7 @@
 package protocol
 
 import (
+	"github.com/disqo/disqo/store/internal/jobstate"
 	"github.com/disqo/disqo/store/internal/queues"
 	"github.com/disqo/disqo/store/internal/table"
 	"github.com/disqo/disqo/store/jobid"
@@ -81,7 +82,7 @@ func (s *Shard) markAcked(now unit.Millis, h jobid.Handle, j *table.Slot, succes
 	}
 	s.end(h, outcome, noDeathHere, fx)
 	s.notifyAdder(h, added, fx)
-	if j.State() == table.StateQueued {
+	if j.State() == jobstate.Queued {
 		s.Queues.TakeFromQueue(now, h, j)
 	}
 	others := s.Table.Others(h)
@@ -156,7 +157,7 @@ func (s *Shard) collectInTurn(now unit.Millis, h jobid.Handle, fx *model.Effects
 func (s *Shard) TellDeferred(now unit.Millis, ids []jobid.ID, fx *model.Effects) {
 	for i := range ids {
 		h := s.Table.Handle(&ids[i])
-		if h == 0 || s.Table.Slot(h).State() != table.StateAcked {
+		if h == 0 || s.Table.Slot(h).State() != jobstate.Acked {
 			continue
 		}
 		s.Queues.AddToStep(h)
@@ -176,7 +177,7 @@ func (s *Shard) onSetAck(now unit.Millis, from nodeset.Node, m *wire.SetAck, suc
 		s.Table.MergeEnd(now, &m.ID, m.End, fx)
 		s.beginEnding(&m.ID, m.End)
 		defer s.stopEnding()
-		if m.FreeKey && h != 0 && s.Table.Slot(h).State() != table.StateAcked {
+		if m.FreeKey && h != 0 && s.Table.Slot(h).State() != jobstate.Acked {
 			s.Table.Finish(now, h, m.End, fx) // while the job still has its key
 		}
 	}
@@ -195,7 +196,7 @@ func (s *Shard) onSetAck(now unit.Millis, from nodeset.Node, m *wire.SetAck, suc
 	}
 	knew := s.Table.Holders(h)
 	inFlight := s.copyInFlight(h, from)
-	if changed := s.Queues.SetHolders(h, knew.Or(m.Holders).With(from)); changed && s.Table.Slot(h).State() == table.StateAcked {
+	if changed := s.Queues.SetHolders(h, knew.Or(m.Holders).With(from)); changed && s.Table.Slot(h).State() == jobstate.Acked {
 		s.Table.JournalJob(h, fx)
 	}
 	switch {
@@ -215,7 +216,7 @@ func (s *Shard) onSetAck(now unit.Millis, from nodeset.Node, m *wire.SetAck, suc
 // acceptAck marks a job as acknowledged because another node says so. It returns false if that has removed the job.
 func (s *Shard) acceptAck(now unit.Millis, h jobid.Handle, deleted bool, successor jobid.ID, fx *model.Effects) bool {
 	j := s.Table.Slot(h)
-	if j.State() == table.StateAcked {
+	if j.State() == jobstate.Acked {
 		return true
 	}
 	if deleted {
@@ -241,7 +242,7 @@ func (s *Shard) sendGotAck(to nodeset.Node, id *jobid.ID, known bool, fx *model.
 // an at-most-once job that it has passed on. So if this node gave the job away, all nodes must hear of the
 // acknowledgement.
 func (s *Shard) noteUnknown(h jobid.Handle) {
-	if j := s.Table.Slot(h); j.State() == table.StateAcked && j.Retry() == 0 && j.WasDelivered() {
+	if j := s.Table.Slot(h); j.State() == jobstate.Acked && j.Retry() == 0 && j.WasDelivered() {
 		s.Table.Copies(h).Mark(table.FlagHolderUnknown)
 	}
 }
@@ -250,7 +251,7 @@ func (s *Shard) noteUnknown(h jobid.Handle) {
 // have told from that it does not know the job, and get it after that. Messages from here arrive after the copy.
 func (s *Shard) copyInFlight(h jobid.Handle, from nodeset.Node) bool {
 	c := s.Table.Copies(h)
-	if c == nil || s.Table.Slot(h).State() == table.StateAcked {
+	if c == nil || s.Table.Slot(h).State() == jobstate.Acked {
 		return false
 	}
 	return !s.Table.Pending(h).Without(from).Empty() || c.Tries() > 0 || c.GaveToOtherThan(from)
@@ -265,7 +266,7 @@ func (s *Shard) onGotAck(now unit.Millis, from nodeset.Node, m *wire.GotAck, fx 
 		s.onOrphanAnswer(now, from, &m.ID, m.Known, fx)
 		return
 	}
-	if s.Table.Slot(h).State() != table.StateAcked {
+	if s.Table.Slot(h).State() != jobstate.Acked {
 		return
 	}
 	if m.Known {
@@ -298,14 +299,14 @@ func (s *Shard) onDelJob(now unit.Millis, from nodeset.Node, m *wire.DelJob, fx 
 	}
 	s.dropOrphanAck(&m.ID)
 	h := s.Table.Handle(&m.ID)
-	collecting := s.Table.Is(&m.ID, table.StateAcked) && s.Table.Copies(h).Tries() > 0
+	collecting := s.Table.Is(&m.ID, jobstate.Acked) && s.Table.Copies(h).Tries() > 0
 	if collecting { // if the sender knew further holders, it has told them instead of answering; all can answer now
 		s.sendAcked(now, h, s.Table.Pending(h), fx)
 	}
 	if h == 0 || collecting {
 		return
 	}
-	if s.Table.Slot(h).State() != table.StateAcked {
+	if s.Table.Slot(h).State() != jobstate.Acked {
 		s.passOnDelJob(h, from, m, fx)
 		switch {
 		case !m.Deleted && !m.FreeKey:
@@ -343,7 +344,7 @@ func (s *Shard) answerAcked(now unit.Millis, h jobid.Handle, holders nodeset.Set
 func (s *Shard) onHolders(now unit.Millis, from nodeset.Node, id *jobid.ID, named nodeset.Set, fx *model.Effects) {
 	switch h := s.Table.Handle(id); {
 	case h == 0:
-	case s.Table.Slot(h).State() != table.StateAcked:
+	case s.Table.Slot(h).State() != jobstate.Acked:
 		fresh := named.Minus(s.Table.Holders(h))
 		s.learnHolders(h, from, named, fx)
 		s.informAgain(now, h, fresh)
@@ -360,7 +361,7 @@ func (s *Shard) removeHolder(now unit.Millis, h jobid.Handle, node nodeset.Node,
 	}
 	s.Queues.SetHolders(h, s.Table.Holders(h).Without(node))
 	s.noteUnknown(h)
-	if s.Table.Slot(h).State() == table.StateAcked && s.Table.Pending(h).Empty() {
+	if s.Table.Slot(h).State() == jobstate.Acked && s.Table.Pending(h).Empty() {
 		s.collect(now, h, fx)
 		return
 	}

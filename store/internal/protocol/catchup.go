@@ -3,6 +3,7 @@ package protocol
 import (
 	"cmp"
 
+	"github.com/disqo/disqo/store/internal/jobstate"
 	"github.com/disqo/disqo/store/internal/queues"
 	"github.com/disqo/disqo/store/internal/table"
 	"github.com/disqo/disqo/store/jobid"
@@ -166,11 +167,11 @@ func (s *Shard) resendFailure(to nodeset.Set, h jobid.Handle, fx *model.Effects)
 	}
 	j := s.Table.Slot(h)
 	f := s.Table.Failure(h)
-	if f == nil || f.At < s.catchUp.failuresFrom || !j.IsOwn() && j.State() != table.StateDead {
+	if f == nil || f.At < s.catchUp.failuresFrom || !j.IsOwn() && j.State() != jobstate.Dead {
 		return false
 	}
 	to = to.And(s.Table.Others(h)).Minus(s.Table.View().Gone)
-	if j.IsActive() || j.State() == table.StateQueued { // announcements lack the reason, but the news of a death has it
+	if j.IsActive() || j.State() == jobstate.Queued { // announcements lack the reason, but the news of a death has it
 		s.send(to, new(s.updateOf(h)), fx)
 	}
 	s.sendFailure(h, to, atOnce, fx)
@@ -180,7 +181,7 @@ func (s *Shard) resendFailure(to nodeset.Set, h jobid.Handle, fx *model.Effects)
 // seekHolders tells nodes that this one holds a job, if some of its holders are no members. Their backups may have been
 // restored on those nodes. A node without a copy ignores this.
 func (s *Shard) seekHolders(to nodeset.Set, h jobid.Handle, fx *model.Effects) {
-	if j := s.Table.Slot(h); j.Retry() > 0 && j.State() != table.StateAcked && !s.Table.Others(h).In(s.Table.View().Known) {
+	if j := s.Table.Slot(h); j.Retry() > 0 && j.State() != jobstate.Acked && !s.Table.Others(h).In(s.Table.View().Known) {
 		s.send(to.Minus(s.Table.Others(h)).Minus(s.Table.View().Gone), &wire.Holders{ID: *j.ID(), Holders: nodeset.Of(nodeset.Self)}, fx)
 	}
 }
@@ -216,7 +217,7 @@ func (s *Shard) Owed(node nodeset.Node, before unit.Millis, cursor *model.Cursor
 	}
 	for h := range s.Table.Walk(cursor) {
 		switch j := s.Table.Slot(h); {
-		case j.Created().Millis() > before, j.Retry() == 0, j.Repl() < 2, j.State() == table.StateAcked:
+		case j.Created().Millis() > before, j.Retry() == 0, j.Repl() < 2, j.State() == jobstate.Acked:
 		case s.Repair.willAsk(node, h):
 			work += 2 // the check, and perhaps a copy
 		case !s.Table.Confirmed(h).Has(node) && s.mustCopy(h):

@@ -3,6 +3,7 @@ package protocol
 import (
 	"cmp"
 
+	"github.com/disqo/disqo/store/internal/jobstate"
 	"github.com/disqo/disqo/store/internal/queues"
 	"github.com/disqo/disqo/store/internal/table"
 	"github.com/disqo/disqo/store/jobid"
@@ -40,10 +41,10 @@ func (s *Shard) GiveUp(now unit.Millis, id *jobid.ID, fx *model.Effects) (confir
 		return 0, silent, ok
 	}
 	h := s.Table.Handle(id)
-	if s.Table.Is(id, table.StateWaitRepl) && s.lowerSync(h) {
+	if s.Table.Is(id, jobstate.WaitRepl) && s.lowerSync(h) {
 		s.checkCopies(now, h, fx)
 	}
-	if !s.Table.Is(id, table.StateWaitRepl) {
+	if !s.Table.Is(id, jobstate.WaitRepl) {
 		return 0, silent, false
 	}
 	if s.canHandOut(h) {
@@ -161,7 +162,7 @@ func (s *Shard) ackJob(now unit.Millis, h jobid.Handle, id *jobid.ID, token int6
 		return false, nil
 	}
 	j := s.Table.Slot(h)
-	if j.State() == table.StateAcked {
+	if j.State() == jobstate.Acked {
 		tries := s.Table.Copies(h).Tries()
 		s.collect(now, h, fx)
 		if s.Table.Handle(id) == h {
@@ -192,7 +193,7 @@ func (s *Shard) AckWithResult(now unit.Millis, id *jobid.ID, token int64, result
 
 // AckFailed acknowledges a delivery whose job has failed for good. Up to MaxTrace bytes of the reason are kept.
 func (s *Shard) AckFailed(now unit.Millis, id *jobid.ID, token int64, b Blame, fx *model.Effects) (bool, error) {
-	if !s.Table.Is(id, table.StateAcked) { // the first acknowledgement counts
+	if !s.Table.Is(id, jobstate.Acked) { // the first acknowledgement counts
 		s.beginEnding(id, &wire.End{Fate: wire.Failed, At: now, Result: wire.CutText(b.Reason, wire.MaxTrace), Worker: b.Worker})
 		defer s.stopEnding()
 	}
@@ -206,8 +207,8 @@ func (s *Shard) AckFailed(now unit.Millis, id *jobid.ID, token int64, b Blame, f
 // would run commands for it until the message arrives.
 func (s *Shard) FastAck(now unit.Millis, id *jobid.ID, fx *model.Effects) bool {
 	h := s.Table.Handle(id)
-	live := h != 0 && s.Table.Slot(h).State() != table.StateAcked
-	if fx.Replacement != nil || s.Table.IsWithheld(id) || s.Table.Is(id, table.StateDead) {
+	live := h != 0 && s.Table.Slot(h).State() != jobstate.Acked
+	if fx.Replacement != nil || s.Table.IsWithheld(id) || s.Table.Is(id, jobstate.Dead) {
 		s.Ack(now, id, fx)
 		return live
 	}
@@ -266,7 +267,7 @@ func (s *Shard) Discard(now unit.Millis, id *jobid.ID, fx *model.Effects) bool {
 		return s.Table.DeleteFinished(id, fx)
 	}
 	h := s.Table.Handle(id)
-	if h == 0 || s.Table.Slot(h).State() == table.StateAcked {
+	if h == 0 || s.Table.Slot(h).State() == jobstate.Acked {
 		return false
 	}
 	if s.markDiscarded(now, h, fx) {
@@ -357,7 +358,7 @@ func (s *Shard) Bury(now unit.Millis, id *jobid.ID, b Blame, fx *model.Effects) 
 		return false
 	}
 	j := s.Table.Slot(h)
-	if deliverable := j.State() == table.StateQueued || j.Returns(); !deliverable || s.Table.Generation(h) >= lastGeneration {
+	if deliverable := j.State() == jobstate.Queued || j.Returns(); !deliverable || s.Table.Generation(h) >= lastGeneration {
 		return false
 	}
 	s.noteFailure(now, h, b, fx)
@@ -393,7 +394,7 @@ func (s *Shard) Kick(now unit.Millis, name []byte, after model.Place, n int, fx 
 // KickJob puts a dead job back, and reports whether it was dead.
 func (s *Shard) KickJob(now unit.Millis, id *jobid.ID, fx *model.Effects) bool {
 	h := s.Table.Handle(id)
-	if h == 0 || s.Table.Slot(h).State() != table.StateDead || s.Table.Generation(h) >= lastGeneration {
+	if h == 0 || s.Table.Slot(h).State() != jobstate.Dead || s.Table.Generation(h) >= lastGeneration {
 		return false
 	}
 	s.kick(now, h, fx)
@@ -404,7 +405,7 @@ func (s *Shard) KickJob(now unit.Millis, id *jobid.ID, fx *model.Effects) bool {
 // acknowledged jobs.
 func (s *Shard) Promote(id *jobid.ID, priority uint32, fx *model.Effects) bool {
 	h := s.Table.Handle(id)
-	if h == 0 || s.Table.Slot(h).State() == table.StateAcked {
+	if h == 0 || s.Table.Slot(h).State() == jobstate.Acked {
 		return false
 	}
 	a := s.Table.AddAttributes(h)

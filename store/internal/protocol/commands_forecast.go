@@ -1,7 +1,7 @@
 package protocol
 
 import (
-	"github.com/disqo/disqo/store/internal/table"
+	"github.com/disqo/disqo/store/internal/jobstate"
 	"github.com/disqo/disqo/store/jobid"
 	"github.com/disqo/disqo/store/model"
 	"github.com/disqo/disqo/store/unique"
@@ -72,7 +72,7 @@ func (s *Shard) WouldEnd(id *jobid.ID, token int64) (j *model.Job, known bool) {
 		return nil, s.Table.IsWithheld(id)
 	}
 	outdated := token != 0 && s.Table.Outdated(id, token)
-	if outdated || s.Table.Slot(h).State() == table.StateAcked || s.Queues.IsDetached(h) {
+	if outdated || s.Table.Slot(h).State() == jobstate.Acked || s.Queues.IsDetached(h) {
 		return nil, true
 	}
 	return s.Table.JobView(h), true

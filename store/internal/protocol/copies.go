@@ -1,6 +1,7 @@
 package protocol
 
 import (
+	"github.com/disqo/disqo/store/internal/jobstate"
 	"github.com/disqo/disqo/store/internal/table"
 	"github.com/disqo/disqo/store/jobid"
 	"github.com/disqo/disqo/store/model"
@@ -89,15 +90,15 @@ func (s *Shard) offerCopy(now unit.Millis, h jobid.Handle, to, likely nodeset.Se
 	m := s.reused.ReplJob(wire.ReplJob{Copy: s.copyOf(now, h)})
 	j := s.Table.Slot(h)
 	switch j.State() {
-	case table.StateWaitRepl, table.StateDelayed:
+	case jobstate.WaitRepl, jobstate.Delayed:
 		m.Job.DelayLeft = timeLeft(now, j.Due())
-	case table.CopyDelayed:
+	case jobstate.CopyDelayed:
 		m.Job.DelayLeft = timeLeft(now, j.DelayEnd())
 	}
 	c := s.Table.Copies(h)
 	m.Leased = j.MayBeLeased()
 	m.Reserve = c.UsesReserve()
-	if j.State() != table.StateWaitRepl { // the receivers rely on this node
+	if j.State() != jobstate.WaitRepl { // the receivers rely on this node
 		c.BecomeFirm()
 	}
 	m.Provisional = c.IsProvisional()
@@ -190,7 +191,7 @@ func (s *Shard) onGotJob(now unit.Millis, from nodeset.Node, m *wire.GotJob, fx 
 		return
 	}
 	j := s.Table.Slot(h)
-	if j.State() == table.StateAcked {
+	if j.State() == jobstate.Acked {
 		if j.Retry() > 0 && !s.Table.Holders(h).Has(from) {
 			s.answerAcked(now, h, nodeset.Of(from), from, fx)
 		}
@@ -239,16 +240,16 @@ func (s *Shard) checkCopies(now unit.Millis, h jobid.Handle, fx *model.Effects) 
 	}
 	switch {
 	case !s.synced(h):
-	case j.State() == table.StateWaitRepl && s.Table.View().Starting:
+	case j.State() == jobstate.WaitRepl && s.Table.View().Starting:
 		c.BeginWait(table.WaitsForStart) // a list command may follow, and the leader collects jobs only from nodes that it knows
 	default:
 		s.notifyAdder(h, nil, fx)
-		if j.State() == table.StateWaitRepl {
+		if j.State() == jobstate.WaitRepl {
 			c.EndWait(table.WaitsForStart)
 			s.endWaitRepl(now, h, j, fx)
 		}
 	}
-	spreading := j.State() != table.StateWaitRepl && c.Is(table.FlagSpreading) // endWaitRepl may have given it away
+	spreading := j.State() != jobstate.WaitRepl && c.Is(table.FlagSpreading) // endWaitRepl may have given it away
 	if spreading && s.enough(h, j.Repl()) && !s.awaitsTrim(h) {
 		s.endCopies(h, c, fx)
 	}
@@ -295,7 +296,7 @@ func (s *Shard) endWaitRepl(now unit.Millis, h jobid.Handle, j *table.Slot, fx *
 
 // awaited reports whether a producer waits for the copies of a job.
 func (s *Shard) awaited(h jobid.Handle) bool {
-	return s.Table.Slot(h).State() == table.StateWaitRepl || s.adders[h] != nil
+	return s.Table.Slot(h).State() == jobstate.WaitRepl || s.adders[h] != nil
 }
 
 // notifyAdder ends the wait of a job's producer, if one waits.
@@ -394,7 +395,7 @@ func (s *Shard) copyRefused(now unit.Millis, h jobid.Handle, fx *model.Effects) 
 	if expected.Len() < int(c.Sync()) {
 		adder := s.adders[h]
 		s.notifyAdder(h, model.ErrRefused, fx)
-		if j.State() == table.StateWaitRepl {
+		if j.State() == jobstate.WaitRepl {
 			s.withdrawUnlessKept(now, h, adder, fx)
 		}
 	}

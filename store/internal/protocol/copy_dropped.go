@@ -1,6 +1,7 @@
 package protocol
 
 import (
+	"github.com/disqo/disqo/store/internal/jobstate"
 	"github.com/disqo/disqo/store/internal/table"
 	"github.com/disqo/disqo/store/jobid"
 	"github.com/disqo/disqo/store/model"
@@ -51,7 +52,7 @@ func (s *Shard) onDropped(now unit.Millis, from nodeset.Node, m *wire.Dropped, f
 	if !s.Table.InUse(h) {
 		return
 	}
-	if !m.Holders.Empty() && s.Table.Slot(h).State() != table.StateAcked { // the sender may have named nodes that never got a copy
+	if !m.Holders.Empty() && s.Table.Slot(h).State() != jobstate.Acked { // the sender may have named nodes that never got a copy
 		s.askAll(h, s.Table.Confirmed(h), fx)
 	}
 	// The sender may have returned an adopted lease to a holder that is gone by now, without this node hearing of it.

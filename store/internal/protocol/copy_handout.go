@@ -1,7 +1,7 @@
 package protocol
 
 import (
-	"github.com/disqo/disqo/store/internal/table"
+	"github.com/disqo/disqo/store/internal/jobstate"
 	"github.com/disqo/disqo/store/jobid"
 	"github.com/disqo/disqo/store/model"
 	"github.com/disqo/disqo/store/nodeset"
@@ -18,7 +18,7 @@ import (
 // canHandOut reports whether enough nodes hold a new job that this node keeps no copy of. It makes the holders
 // without a link pending again: they may have stopped since they confirmed, and left the job to this node.
 func (s *Shard) canHandOut(h jobid.Handle) bool {
-	if s.Table.Slot(h).State() != table.StateWaitRepl || !s.Table.IsExternal(h) {
+	if s.Table.Slot(h).State() != jobstate.WaitRepl || !s.Table.IsExternal(h) {
 		return false
 	}
 	s.Queues.SetPending(h, s.Table.Pending(h).Or(s.withoutLink(s.Table.Holders(h))))

@@ -3,6 +3,7 @@ package protocol
 import (
 	"errors"
 
+	"github.com/disqo/disqo/store/internal/jobstate"
 	"github.com/disqo/disqo/store/internal/queues"
 	"github.com/disqo/disqo/store/internal/table"
 	"github.com/disqo/disqo/store/jobid"
@@ -80,7 +81,7 @@ func (s *Shard) takeCopy(now unit.Millis, from nodeset.Node, m *wire.Copy, fx *m
 		s.Table.JournalJob(h, fx)
 		s.Takeover.considerIfOwnerGone(now, h)
 	} else {
-		if s.Table.Slot(h).State() == table.StateAcked {
+		if s.Table.Slot(h).State() == jobstate.Acked {
 			s.answerAcked(now, h, holders, from, fx)
 			return nil
 		}
@@ -92,7 +93,7 @@ func (s *Shard) takeCopy(now unit.Millis, from nodeset.Node, m *wire.Copy, fx *m
 		if !m.Provisional || m.Job.Imported { // another import may use the same id
 			s.makeFirm(h)
 		}
-		if j := s.Table.Slot(h); j.State() == table.StateQueued && j.Retry() > 0 { // the sender may not know, and have it in its queue too
+		if j := s.Table.Slot(h); j.State() == jobstate.Queued && j.Retry() > 0 { // the sender may not know, and have it in its queue too
 			s.sendQueued(h, nodeset.Of(from), causedByNode, fx)
 		}
 	}
@@ -153,14 +154,14 @@ func (s *Shard) addCopy(now unit.Millis, m *wire.Copy, holders nodeset.Set, from
 }
 
 // stateOfCopy returns the state in which a new copy begins.
-func stateOfCopy(m *wire.Copy) table.JobState {
+func stateOfCopy(m *wire.Copy) jobstate.State {
 	switch {
 	case m.Leased && table.BacksOff(m.Attributes):
-		return table.CopyBackingOff
+		return jobstate.CopyBackingOff
 	case m.Leased:
-		return table.CopyLeased
+		return jobstate.CopyLeased
 	case m.Job.Delay > 0 && m.Job.DelayLeft > 0:
-		return table.CopyDelayed
+		return jobstate.CopyDelayed
 	}
-	return table.CopyQueued
+	return jobstate.CopyQueued
 }

@@ -1,6 +1,7 @@
 package protocol
 
 import (
+	"github.com/disqo/disqo/store/internal/jobstate"
 	"github.com/disqo/disqo/store/internal/table"
 	"github.com/disqo/disqo/store/jobid"
 	"github.com/disqo/disqo/store/model"
@@ -66,10 +67,10 @@ func (s *Shard) holdingOf(now unit.Millis, id *jobid.ID) wire.Holding {
 	}
 	h := s.Table.Handle(id)
 	holding := wire.Holding{InDoubt: !s.hasMadeAllCopies(h), Repl: s.Table.Slot(h).Repl()}
-	holding.Dead = s.Table.Slot(h).State() == table.StateDead
+	holding.Dead = s.Table.Slot(h).State() == jobstate.Dead
 	holding.Age = max(1, s.Table.ToClusterTime(now)-unit.Millis(s.Table.Added(h)/1e6))
 	awaitsOrigin := s.Table.HandedOver(h) && s.Table.Copies(h).IsProvisional() && s.Table.Copies(h).Handovers() == 0 // only ENQUEUE lets it run
-	holding.HasCopy = s.Table.Slot(h).State() != table.StateWaitRepl && !awaitsOrigin
+	holding.HasCopy = s.Table.Slot(h).State() != jobstate.WaitRepl && !awaitsOrigin
 	return holding
 }
 

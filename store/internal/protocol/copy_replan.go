@@ -1,6 +1,7 @@
 package protocol
 
 import (
+	"github.com/disqo/disqo/store/internal/jobstate"
 	"github.com/disqo/disqo/store/internal/table"
 	"github.com/disqo/disqo/store/jobid"
 	"github.com/disqo/disqo/store/model"
@@ -62,7 +63,7 @@ func (s *Shard) endHopelessWait(now unit.Millis, h jobid.Handle, fx *model.Effec
 	candidates := v.Reachable.Minus(s.tooFull(c)).Or(willAnswer).Minus(confirmed)
 	switch {
 	case confirmed.Len()+candidates.Len() >= int(c.Sync()):
-	case s.Table.Slot(h).State() == table.StateWaitRepl:
+	case s.Table.Slot(h).State() == jobstate.WaitRepl:
 		adder := s.adders[h]
 		s.notifyAdder(h, model.ErrTooFewNodes, fx)
 		return s.withdrawUnlessKept(now, h, adder, fx) || !c.Is(table.FlagSpreading)
@@ -107,7 +108,7 @@ func keeps(adder model.Adder) bool {
 func (s *Shard) KeepWaiting(id *jobid.ID) {
 	if s.Claims.has(id) {
 		s.Claims.keepWaiting(id)
-	} else if s.Table.Is(id, table.StateWaitRepl) {
+	} else if s.Table.Is(id, jobstate.WaitRepl) {
 		s.Table.Copies(s.Table.Handle(id)).Mark(table.FlagKeepsWaiting)
 	}
 }
@@ -137,7 +138,7 @@ func (s *Shard) Resume(now unit.Millis, cursor *model.Cursor, restarted nodeset.
 		switch {
 		case c == nil:
 			continue
-		case s.Table.Slot(h).State() == table.StateAcked:
+		case s.Table.Slot(h).State() == jobstate.Acked:
 			if c.Tries() == 0 || c.ActAt() < now+ackSoon || s.Table.Pending(h).And(s.Table.View().Available()).Empty() {
 				continue // another node tells the holders, or this one will soon, or none can be reached
 			}

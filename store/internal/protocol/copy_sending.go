@@ -1,6 +1,7 @@
 package protocol
 
 import (
+	"github.com/disqo/disqo/store/internal/jobstate"
 	"github.com/disqo/disqo/store/internal/table"
 	"github.com/disqo/disqo/store/jobid"
 	"github.com/disqo/disqo/store/model"
@@ -100,7 +101,7 @@ func (s *Shard) lacksBody(m *wire.Copy) bool { return m.WithoutBody && !s.HasBod
 // Invariant: the sender no longer counts as a copy, unless the body is on its way to it.
 func (s *Shard) onNeedBody(now unit.Millis, from nodeset.Node, m *wire.NeedBody, fx *model.Effects) {
 	h := s.Table.Handle(&m.ID)
-	if h == 0 || s.Table.Slot(h).State() == table.StateAcked || !s.Table.Holders(h).Has(from) {
+	if h == 0 || s.Table.Slot(h).State() == jobstate.Acked || !s.Table.Holders(h).Has(from) {
 		return
 	}
 	c := s.Table.Copies(h)

@@ -1,6 +1,7 @@
 package protocol
 
 import (
+	"github.com/disqo/disqo/store/internal/jobstate"
 	"github.com/disqo/disqo/store/internal/table"
 	"github.com/disqo/disqo/store/jobid"
 	"github.com/disqo/disqo/store/model"
@@ -112,11 +113,11 @@ func (s *Shard) onSurplusInZones(now unit.Millis, h jobid.Handle, from nodeset.N
 	c := s.Table.Copies(h)
 	stay := named.With(from).And(s.Table.View().Reachable)
 	// This node may yet queue the job: if the receiver of a handover refuses it, locating finds it nowhere, or it is ownerless.
-	mayQueue := c.HandedOverTo(c.Node()) || j.State() == table.StateLocating || c.AwaitsAdoption() || c.Asked() == table.InLine
+	mayQueue := c.HandedOverTo(c.Node()) || j.State() == jobstate.Locating || c.AwaitsAdoption() || c.Asked() == table.InLine
 	idle := s.onlyHolds(h) && !mayQueue
 	changing := c.Is(table.FlagsUnsettled &^ table.FlagUnlocated)
 	switch {
-	case j.Retry() == 0 || j.State() == table.StateDead || stay.Len() < int(j.Repl()) || changing:
+	case j.Retry() == 0 || j.State() == jobstate.Dead || stay.Len() < int(j.Repl()) || changing:
 	case idle && s.Table.View().Zones.Missing(stay, int(j.Repl()), nodeset.Of(nodeset.Self)) == 0:
 		s.dropCopy(now, h, fx)
 	case named.Has(from): // this node does not name itself, so the receiver does not pass the message on

@@ -1,6 +1,7 @@
 package protocol
 
 import (
+	"github.com/disqo/disqo/store/internal/jobstate"
 	"github.com/disqo/disqo/store/internal/queues"
 	"github.com/disqo/disqo/store/internal/table"
 	"github.com/disqo/disqo/store/jobid"
@@ -182,14 +183,14 @@ func (s *Shard) enqueue(now unit.Millis, h jobid.Handle, j *table.Slot, why caus
 		s.Table.JournalStateAndAttributes(h, table.Awaited, fx)
 		return true
 	}
-	again := j.State() != table.StateDelayed
+	again := j.State() != jobstate.Delayed
 	c := s.Table.Copies(h)
 	a := s.Table.Attributes(h)
 	switch {
 	case why == byNack:
 		j.CountNack()
 		s.Queues.CountJobEvent(j, model.EventNacked)
-	case j.State() == table.StateBackingOff: // counted when the delivery failed
+	case j.State() == jobstate.BackingOff: // counted when the delivery failed
 	case why <= byClient && again:
 		j.CountRedelivery()
 		if why == byTimer {
@@ -229,7 +230,7 @@ func (s *Shard) enqueue(now unit.Millis, h jobid.Handle, j *table.Slot, why caus
 		return true
 	}
 	s.serveWaiters(now, q, fx)
-	if inPassing && j.State() != table.StateQueued {
+	if inPassing && j.State() != jobstate.Queued {
 		s.announce(now, others, h, fx)
 	}
 	return true
@@ -303,7 +304,7 @@ func (s *Shard) add(now unit.Millis, spec *model.Spec, fx *model.Effects) (q *qu
 	if spec.Repl > 1 || spec.External {
 		waits = !s.startCopies(now, h, j, spec, fx)
 	}
-	if j.Due() == 0 && j.State() != table.StateWaitRepl {
+	if j.Due() == 0 && j.State() != jobstate.WaitRepl {
 		s.Queues.InsertQueued(now, h, j, q)
 	} else {
 		s.Queues.InsertJob(h, j, q)
@@ -313,7 +314,7 @@ func (s *Shard) add(now unit.Millis, spec *model.Spec, fx *model.Effects) (q *qu
 	if fx.Exchange != 0 {
 		s.idWatcher.Added(now, fx.Exchange, *j.ID())
 	}
-	if j.State() == table.StateDelayed && s.isForLeader(h, s.Table.View().Leader) && s.Passing.mayPass(now) {
+	if j.State() == jobstate.Delayed && s.isForLeader(h, s.Table.View().Leader) && s.Passing.mayPass(now) {
 		s.Passing.shareJob(now, h, fx)
 	}
 	return q, waits, nil

@@ -1,6 +1,7 @@
 package protocol
 
 import (
+	"github.com/disqo/disqo/store/internal/jobstate"
 	"github.com/disqo/disqo/store/internal/table"
 	"github.com/disqo/disqo/store/jobid"
 	"github.com/disqo/disqo/store/model"
@@ -43,7 +44,7 @@ func (s *Shard) workingWithProgress(now unit.Millis, id *jobid.ID, token int64, 
 		return 0, model.ErrNoJob
 	}
 	j := s.Table.Slot(h)
-	if j.State() == table.StateAcked || j.State() == table.StateDead {
+	if j.State() == jobstate.Acked || j.State() == jobstate.Dead {
 		return 0, model.ErrNoJob
 	}
 	begun := s.deliverableSince(h)
@@ -58,7 +59,7 @@ func (s *Shard) workingWithProgress(now unit.Millis, id *jobid.ID, token int64, 
 	}
 	c := s.Table.Copies(h)
 	s.Table.KeepRun(h, j)
-	if j.State() == table.StateQueued {
+	if j.State() == jobstate.Queued {
 		s.Queues.TakeFromQueue(now, h, j)
 		if c != nil {
 			c.Unmark(table.FlagLeaseIntact)
@@ -87,7 +88,7 @@ func (s *Shard) noteProgress(h jobid.Handle, progress []byte) {
 // followProgress gives a copy the progress text of an announcement, if that comes from the node that has the lease.
 func (s *Shard) followProgress(from nodeset.Node, m *wire.Leased) {
 	h := s.Table.Handle(&m.ID)
-	if h != 0 && m.Node == from && s.Table.Slot(h).State() == table.CopyLeased && s.Table.Copies(h).LeasedAt(from) {
+	if h != 0 && m.Node == from && s.Table.Slot(h).State() == jobstate.CopyLeased && s.Table.Copies(h).LeasedAt(from) {
 		s.Table.SetProgress(h, m.Progress)
 	}
 }

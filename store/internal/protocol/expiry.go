@@ -1,6 +1,7 @@
 package protocol
 
 import (
+	"github.com/disqo/disqo/store/internal/jobstate"
 	"github.com/disqo/disqo/store/internal/table"
 	"github.com/disqo/disqo/store/jobid"
 	"github.com/disqo/disqo/store/model"
@@ -19,9 +20,9 @@ const expiredKept = model.ExpiredKept
 // expire is called when the TTL of a job has ended.
 func (s *Shard) expire(now unit.Millis, h jobid.Handle, fx *model.Effects) {
 	j := s.Table.Slot(h)
-	unfinished := j.State() != table.StateAcked && j.State() != table.StateWaitRepl && !j.IsSpent()
+	unfinished := j.State() != jobstate.Acked && j.State() != jobstate.WaitRepl && !j.IsSpent()
 	keeps := s.keepsExpired(h, j, s.Queues.JobQueue(j).Rules())
-	mayOutlast := j.State() == table.StateAcked && !s.Table.Copies(h).Waits(table.WaitsBeyondTTL)
+	mayOutlast := j.State() == jobstate.Acked && !s.Table.Copies(h).Waits(table.WaitsBeyondTTL)
 	switch {
 	case mayOutlast && keeps: // a holder that is away would keep the job
 		s.Table.Copies(h).BeginWait(table.WaitsBeyondTTL)
@@ -39,7 +40,7 @@ func (s *Shard) expire(now unit.Millis, h jobid.Handle, fx *model.Effects) {
 	case unfinished && s.reportsExpiry(h):
 		s.reportDeletion(now, h, fx)
 	}
-	if j.State() != table.StateAcked {
+	if j.State() != jobstate.Acked {
 		s.finishAs(now, h, wire.Expired, fx)
 		s.end(h, wire.Gone, noDeathHere, fx)
 	}
@@ -49,7 +50,7 @@ func (s *Shard) expire(now unit.Millis, h jobid.Handle, fx *model.Effects) {
 // keepExpired applies ONEXPIRE dead. It returns false if the job has been dead for long enough.
 func (s *Shard) keepExpired(now unit.Millis, h jobid.Handle, fx *model.Effects) bool {
 	j := s.Table.Slot(h)
-	if j.State() == table.StateDead {
+	if j.State() == jobstate.Dead {
 		a := s.Table.Attributes(h)
 		if a.DiedAt() == 0 { // it died at version 0.2
 			s.Table.SetExtension(h, a, s.Table.KeepOf(h), now)
@@ -89,7 +90,7 @@ func (s *Shard) extendTTL(h jobid.Handle, until unit.Millis, fx *model.Effects) 
 
 // diedOfExpiry reports whether a job was counted when ONEXPIRE dead kept it.
 func (s *Shard) diedOfExpiry(h jobid.Handle) bool {
-	return s.Table.Slot(h).State() == table.StateDead && s.Table.HasExpired(h)
+	return s.Table.Slot(h).State() == jobstate.Dead && s.Table.HasExpired(h)
 }
 
 // reportsExpiry reports whether this node is the holder that counts an expired job: the one that has it. If none has, all choose the
@@ -100,8 +101,8 @@ func (s *Shard) reportsExpiry(h jobid.Handle) bool {
 	switch {
 	case c == nil || j.Retry() == 0:
 		return true
-	case j.State() == table.StateDead:
-	case j.State() == table.StateQueued, j.State().In(table.BusyStates), c.Asked() == table.AskNever:
+	case j.State() == jobstate.Dead:
+	case j.State() == jobstate.Queued, j.State().In(jobstate.AnyBusy), c.Asked() == table.AskNever:
 		return true
 	case c.Node() != nodeset.Self && s.answers(c.Node()) && s.knowsWhere(h, c):
 		return false
@@ -118,7 +119,7 @@ func (s *Shard) reportsExpiry(h jobid.Handle) bool {
 func (s *Shard) reportDeletion(now unit.Millis, h jobid.Handle, fx *model.Effects) {
 	j := s.Table.Slot(h)
 	result := model.Lost
-	if j.State() == table.StateDead {
+	if j.State() == jobstate.Dead {
 		result = model.DeadDeleted
 	}
 	s.reportExpiry(now, j, result, fx)

@@ -1,6 +1,7 @@
 package protocol
 
 import (
+	"github.com/disqo/disqo/store/internal/jobstate"
 	"github.com/disqo/disqo/store/internal/table"
 	"github.com/disqo/disqo/store/jobid"
 	"github.com/disqo/disqo/store/model"
@@ -57,7 +58,7 @@ func (s *Shard) Holdings(r model.Sums, yield func(queue string, held model.Holdi
 
 func (s *Shard) isOver(h jobid.Handle) bool {
 	j := s.Table.Slot(h)
-	return j.State() == table.StateAcked || s.Queues.IsDetached(h) || s.Table.IsDisplaced(h) || s.Table.Finished().Find(j.ID()) != nil
+	return j.State() == jobstate.Acked || s.Queues.IsDetached(h) || s.Table.IsDisplaced(h) || s.Table.Finished().Find(j.ID()) != nil
 }
 
 // Export returns a job that has not ended, in the state that it has at its owner as far as this node knows.

@@ -3,6 +3,7 @@ package protocol
 import (
 	"fmt"
 
+	"github.com/disqo/disqo/store/internal/jobstate"
 	"github.com/disqo/disqo/store/internal/table"
 	"github.com/disqo/disqo/store/jobid"
 	"github.com/disqo/disqo/store/model"
@@ -46,7 +47,7 @@ func (s *Shard) noteFailure(now unit.Millis, h jobid.Handle, b Blame, fx *model.
 // from one to the next for ever. Instead it backs off, and dies after MAXCRASHES.
 func (s *Shard) crash(now unit.Millis, h jobid.Handle, worker string, fx *model.Effects) bool {
 	j := s.Table.Slot(h)
-	if !j.Returns() || j.State() == table.StateBackingOff {
+	if !j.Returns() || j.State() == jobstate.BackingOff {
 		return false
 	}
 	s.Queues.CountJobEvent(j, model.EventFailed)

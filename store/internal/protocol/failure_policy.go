@@ -1,6 +1,7 @@
 package protocol
 
 import (
+	"github.com/disqo/disqo/store/internal/jobstate"
 	"github.com/disqo/disqo/store/internal/table"
 	"github.com/disqo/disqo/store/jobid"
 	"github.com/disqo/disqo/store/jobkind"
@@ -23,7 +24,7 @@ func (s *Shard) followsPolicy(h jobid.Handle, j *table.Slot) bool {
 		return false
 	}
 	// An acknowledged job may have lost its body, and it is safe to keep an acknowledgement for longer.
-	return j.State() == table.StateAcked || !jobkind.OfFramework(s.Queues.JobQueue(j).Name(), s.Table.BodyOf(j))
+	return j.State() == jobstate.Acked || !jobkind.OfFramework(s.Queues.JobQueue(j).Name(), s.Table.BodyOf(j))
 }
 
 // keepsExpired reports whether a job becomes a dead one when its TTL ends. r has the rules of its queue, or is nil.
@@ -75,8 +76,8 @@ func (s *Shard) hasUncountedDelivery(h jobid.Handle, j *table.Slot) bool {
 		return a.Uncounted()
 	}
 	c := s.Table.Copies(h)
-	leasedElsewhere := j.State() == table.CopyLeased && c != nil && !c.Is(table.FlagUnclaimed)
-	return j.State() == table.StateLeased || leasedElsewhere
+	leasedElsewhere := j.State() == jobstate.CopyLeased && c != nil && !c.Is(table.FlagUnclaimed)
+	return j.State() == jobstate.Leased || leasedElsewhere
 }
 
 // attributesWhenDue returns the attributes of a job whose wait has ended, or nil. If that was a lease, they have the default back-off.

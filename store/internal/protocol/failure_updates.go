@@ -3,6 +3,7 @@ package protocol
 import (
 	"cmp"
 
+	"github.com/disqo/disqo/store/internal/jobstate"
 	"github.com/disqo/disqo/store/internal/queues"
 	"github.com/disqo/disqo/store/internal/table"
 	"github.com/disqo/disqo/store/jobid"
@@ -50,7 +51,7 @@ func (s *Shard) informLater(now unit.Millis, h jobid.Handle, from nodeset.Node) 
 func (s *Shard) informAgain(now unit.Millis, h jobid.Handle, nodes nodeset.Set) {
 	j := s.Table.Slot(h)
 	a := s.Table.Attributes(h)
-	if a == nil || a.Generation() == 0 || j.Retry() == 0 || j.State() == table.StateAcked || s.Table.Others(h).And(nodes).Empty() {
+	if a == nil || a.Generation() == 0 || j.Retry() == 0 || j.State() == jobstate.Acked || s.Table.Others(h).And(nodes).Empty() {
 		return
 	}
 	know := s.Table.Informed(h)
@@ -116,7 +117,7 @@ func (s *Shard) onUpdate(now unit.Millis, from nodeset.Node, m *wire.Update, fx 
 	switch {
 	case h == 0:
 		s.send(nodeset.Of(from), &wire.GotUpdate{Update: wire.Update{ID: m.ID}}, fx)
-	case s.Table.Slot(h).State() == table.StateAcked:
+	case s.Table.Slot(h).State() == jobstate.Acked:
 		s.answerAcked(now, h, nodeset.Of(from), from, fx)
 	default:
 		s.sendAfterAOF(nodeset.Of(from), &wire.GotUpdate{Update: s.updateOf(h), Known: true}, fx)
@@ -148,10 +149,10 @@ func (s *Shard) onGotUpdate(now unit.Millis, from nodeset.Node, m *wire.GotUpdat
 	}
 	if m.Known {
 		s.mergeReport(now, from, &report{id: m.ID, attributes: m.Attributes, counts: &m.Counts}, fx)
-	} else if s.Table.Slot(h).State() != table.StateAcked {
+	} else if s.Table.Slot(h).State() != jobstate.Acked {
 		s.sendCheck(h, s.Table.Confirmed(h).And(nodeset.Of(from)), fx)
 	}
-	if m.Known && s.Table.Slot(h).State() == table.StateDead && s.Table.Pending(h).Has(from) { // it has a copy by now, and may be the one that counts the job
+	if m.Known && s.Table.Slot(h).State() == jobstate.Dead && s.Table.Pending(h).Has(from) { // it has a copy by now, and may be the one that counts the job
 		s.learnHolders(h, from, nodeset.Of(from), fx)
 	}
 	know := s.Table.Informed(h)
@@ -200,7 +201,7 @@ func (s *Shard) mergeReport(now unit.Millis, from nodeset.Node, r *report, fx *m
 		return true
 	}
 	h := s.Table.Handle(&r.id)
-	if h == 0 || s.Table.Slot(h).State() == table.StateAcked {
+	if h == 0 || s.Table.Slot(h).State() == jobstate.Acked {
 		return true
 	}
 	if r.copy != nil && r.attributes != nil {
@@ -266,11 +267,11 @@ func (s *Shard) adoptGeneration(now unit.Millis, h jobid.Handle, from nodeset.No
 		}
 	})
 	switch dead := table.IsDead(a.Generation()); {
-	case j.State() == table.StateWaitRepl, j.IsSpent():
-	case dead && j.State() != table.StateDead:
+	case j.State() == jobstate.WaitRepl, j.IsSpent():
+	case dead && j.State() != jobstate.Dead:
 		s.Queues.MarkDead(now, h)
 		s.end(h, wire.Died, noDeathHere, fx)
-	case !dead && j.State() == table.StateDead:
+	case !dead && j.State() == jobstate.Dead:
 		s.Queues.Revive(now, h)
 	case !dead:
 		s.forgetLocation(now, h, j, c)
@@ -300,7 +301,7 @@ func (s *Shard) forgetLocation(now unit.Millis, h jobid.Handle, j *table.Slot, c
 	if j.Retry() == 0 || c == nil {
 		return
 	}
-	if j.State() == table.StateQueued {
+	if j.State() == jobstate.Queued {
 		s.Queues.TakeFromQueue(now, h, j)
 	}
 	s.Queues.Reschedule(h, func() { s.Table.BecomeUnplaced(now, h) })

@@ -3,6 +3,7 @@ package protocol
 import (
 	"fmt"
 
+	"github.com/disqo/disqo/store/internal/jobstate"
 	"github.com/disqo/disqo/store/internal/queues"
 	"github.com/disqo/disqo/store/internal/table"
 	"github.com/disqo/disqo/store/jobid"
@@ -46,7 +47,7 @@ func (s *Shard) nack(now unit.Millis, h jobid.Handle, how *Refusal, fx *model.Ef
 	failed := how == nil || !how.Free
 	hasDelay := how != nil && how.Delay >= 0
 	needsAttributes := how != nil && (how.Delay > 0 || how.Yield || len(how.Reason) > 0)
-	if j.State() == table.StateBackingOff && !hasDelay {
+	if j.State() == jobstate.BackingOff && !hasDelay {
 		return false
 	}
 	if failed && s.Table.IsDisplaced(h) {
@@ -112,7 +113,7 @@ func (s *Shard) nack(now unit.Millis, h jobid.Handle, how *Refusal, fx *model.Ef
 
 // failDelivery is called when a consumer reports a failure, for the statistics and the breaker.
 func (s *Shard) failDelivery(now unit.Millis, h jobid.Handle, j *table.Slot) {
-	if j.IsActive() && j.State() != table.StateBackingOff {
+	if j.IsActive() && j.State() != jobstate.BackingOff {
 		s.Queues.EndRun(now, h, j, model.EventFailed)
 	}
 	s.Queues.NoteOutcome(now, h, queues.Failed)
@@ -129,7 +130,7 @@ func (s *Shard) postpone(now unit.Millis, h jobid.Handle, wait unit.Millis, rest
 // timeIsUp queues an active job whose lease, delay or back-off has ended. If it was a lease, the delivery has failed.
 func (s *Shard) timeIsUp(now unit.Millis, h jobid.Handle, j *table.Slot, fx *model.Effects) {
 	s.Queues.NoteOutcome(now, h, queues.Failed)
-	if j.State() == table.StateLeased {
+	if j.State() == jobstate.Leased {
 		s.Queues.CountJobEvent(j, model.EventFailed)
 		s.Table.NoteLapse(h)
 		if planted.Is(planted.NoRequeue) {

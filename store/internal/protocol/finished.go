@@ -4,6 +4,7 @@ import (
 	"bytes"
 
 	"github.com/disqo/disqo/store/finished"
+	"github.com/disqo/disqo/store/internal/jobstate"
 	"github.com/disqo/disqo/store/internal/table"
 	"github.com/disqo/disqo/store/jobid"
 	"github.com/disqo/disqo/store/model"
@@ -53,7 +54,7 @@ func (s *Shard) rememberFailure(h jobid.Handle, fx *model.Effects) {
 
 // remembersFailure reports whether rememberFailure was called for a job.
 func (s *Shard) remembersFailure(id *jobid.ID) bool {
-	return s.Table.HasAttributes() && s.Table.Is(id, table.StateAcked) && s.Table.Attributes(s.Table.Handle(id)) != nil
+	return s.Table.HasAttributes() && s.Table.Is(id, jobstate.Acked) && s.Table.Attributes(s.Table.Handle(id)) != nil
 }
 
 func (s *Shard) broughtEnd(id *jobid.ID) *wire.End {

@@ -3,7 +3,7 @@ package protocol
 import (
 	"bytes"
 
-	"github.com/disqo/disqo/store/internal/table"
+	"github.com/disqo/disqo/store/internal/jobstate"
 	"github.com/disqo/disqo/store/jobid"
 	"github.com/disqo/disqo/store/model"
 	"github.com/disqo/disqo/store/named"
@@ -136,7 +136,7 @@ func (s *Shard) outcome(id *jobid.ID) wire.Outcome {
 		return wire.Unknown
 	}
 	switch s.Table.Slot(h).State() {
-	case table.StateAcked:
+	case jobstate.Acked:
 		if s.Table.WasDeleted(h) && !planted.Is(planted.DoneForDeleted) {
 			return wire.Gone
 		}
@@ -144,7 +144,7 @@ func (s *Shard) outcome(id *jobid.ID) wire.Outcome {
 			return wire.Died
 		}
 		return wire.Done
-	case table.StateDead:
+	case jobstate.Dead:
 		return wire.Died
 	}
 	return wire.Lives

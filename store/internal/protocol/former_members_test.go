@@ -5,6 +5,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/disqo/disqo/store/internal/jobstate"
 	"github.com/disqo/disqo/store/internal/protocol"
 	"github.com/disqo/disqo/store/internal/storetest"
 	"github.com/disqo/disqo/store/internal/table"
@@ -109,19 +110,19 @@ func TestDrainPassesOnOrphanAcks(t *testing.T) {
 // A holder takes the job to be at a node that has since given way to the one that locates it.
 func TestLocatingEndsDespiteAnOutdatedHolder(t *testing.T) {
 	t.Parallel()
-	m, id := jobInState(t, table.StateQueued)
+	m, id := jobInState(t, jobstate.Queued)
 	n := m.Nodes[0]
 	c := m.CopiesAt(id, 1)
 	c.NoteLocation(table.LocationQueued, m.Nodes[1].NumberOf(2), m.Now+60_000)
 	n.Apply(func(s *protocol.Shard) { s.Thaw(m.Now, model.AnyRetry) })
 	m.Run(3 * protocol.RejoinTime)
-	m.RequireOneOwner(t, id, table.StateQueued)
+	m.RequireOneOwner(t, id, jobstate.Queued)
 }
 
 // The last holder has got its copy from a node that is not the owner, and that leaves after the owner's end.
 func TestTakeoverAfterTheSenderOfACopyLeaves(t *testing.T) {
 	t.Parallel()
-	m, id := jobInState(t, table.StateQueued)
+	m, id := jobInState(t, jobstate.Queued)
 	for i := 1; i <= 2; i++ {
 		c := m.CopiesAt(id, i)
 		c.DoubtLocation()
@@ -129,9 +130,9 @@ func TestTakeoverAfterTheSenderOfACopyLeaves(t *testing.T) {
 	}
 	m.Kill(0)
 	m.Run(500)
-	require.False(t, m.Nodes[2].S.Table.Is(&id, table.StateQueued))
+	require.False(t, m.Nodes[2].S.Table.Is(&id, jobstate.Queued))
 	n := m.Nodes[1]
 	n.Apply(func(s *protocol.Shard) { protocol.DropCopy(s, m.Now, s.Table.Handle(&id), &n.Fx) })
 	m.Run(2000)
-	require.True(t, m.Nodes[2].S.Table.Is(&id, table.StateQueued))
+	require.True(t, m.Nodes[2].S.Table.Is(&id, jobstate.Queued))
 }

@@ -3,6 +3,7 @@ package protocol
 import (
 	"slices"
 
+	"github.com/disqo/disqo/store/internal/jobstate"
 	"github.com/disqo/disqo/store/internal/table"
 	"github.com/disqo/disqo/store/jobid"
 	"github.com/disqo/disqo/store/model"
@@ -50,7 +51,7 @@ func (s *Shard) Presence(now unit.Millis, id *jobid.ID, mayUse func(queue string
 // isSettled reports whether a job is here to stay. A node that has just returned may have yet to hear of a purge.
 func (s *Shard) isSettled(now unit.Millis, h jobid.Handle) bool {
 	j := s.Table.Slot(h)
-	if j.State() == table.StateAcked || j.State() == table.StateWaitRepl || s.Queues.IsDetached(h) || s.Table.IsRejoining(now) {
+	if j.State() == jobstate.Acked || j.State() == jobstate.WaitRepl || s.Queues.IsDetached(h) || s.Table.IsRejoining(now) {
 		return false
 	}
 	for _, p := range s.purges.Scan {
@@ -67,7 +68,7 @@ func (s *Shard) HurryAck(now unit.Millis, id *jobid.ID, fx *model.Effects) {
 	s.deleteIfDetached(now, s.Table.Handle(id), fx)
 	responsive := s.Table.View().Responsive()
 	hasMajority := 2*(responsive.Len()+1) > s.Table.View().Members().Len()+1
-	if s.Table.Is(id, table.StateAcked) && (hasMajority || s.Table.Pending(s.Table.Handle(id)).In(responsive)) {
+	if s.Table.Is(id, jobstate.Acked) && (hasMajority || s.Table.Pending(s.Table.Handle(id)).In(responsive)) {
 		s.ForceAck(now, id, fx)
 	}
 }
@@ -75,7 +76,7 @@ func (s *Shard) HurryAck(now unit.Millis, id *jobid.ID, fx *model.Effects) {
 // ForceAck is HurryAck without the need for a majority. import_earlier_copies.go says what happens when the other holders return.
 func (s *Shard) ForceAck(now unit.Millis, id *jobid.ID, fx *model.Effects) {
 	s.deleteIfDetached(now, s.Table.Handle(id), fx)
-	if h := s.Table.Handle(id); s.Table.Is(id, table.StateAcked) {
+	if h := s.Table.Handle(id); s.Table.Is(id, jobstate.Acked) {
 		s.Queues.SetPending(h, s.Table.Pending(h).And(s.Table.View().Responsive()))
 		s.Ack(now, id, fx)
 	}
@@ -194,7 +195,7 @@ func (s *Shard) addRestored(now unit.Millis, spec *model.Spec, fx *model.Effects
 	h := s.Table.Handle(&spec.ID)
 	s.overruleEarlierExpiry(now, h, fx)
 	switch {
-	case s.Table.Slot(h).State() == table.StateWaitRepl: // endWaitRepl goes on
+	case s.Table.Slot(h).State() == jobstate.WaitRepl: // endWaitRepl goes on
 		return waits, nil
 	case table.IsDead(s.Table.Generation(h)):
 		s.Queues.MarkDead(now, h)

@@ -1,7 +1,7 @@
 package protocol
 
 import (
-	"github.com/disqo/disqo/store/internal/table"
+	"github.com/disqo/disqo/store/internal/jobstate"
 	"github.com/disqo/disqo/store/jobid"
 	"github.com/disqo/disqo/store/model"
 	"github.com/disqo/disqo/store/nodeset"
@@ -125,7 +125,7 @@ func (s *Shard) adoptImport(now unit.Millis, m *wire.Copy, fx *model.Effects) {
 	}
 	switch h := s.Table.Handle(&m.ID); {
 	case h == 0, s.Table.ImportedAt(h) >= at:
-	case s.Table.Slot(h).State() == table.StateAcked:
+	case s.Table.Slot(h).State() == jobstate.Acked:
 		s.drop(now, h, fx)
 	default:
 		s.renewCopy(h, at, now+m.Job.TTLLeft, fx)

@@ -5,7 +5,7 @@ import (
 	"maps"
 	"slices"
 
-	"github.com/disqo/disqo/store/internal/table"
+	"github.com/disqo/disqo/store/internal/jobstate"
 	"github.com/disqo/disqo/store/jobid"
 	"github.com/disqo/disqo/store/model"
 	"github.com/disqo/disqo/store/nodeset"
@@ -58,7 +58,7 @@ func (s *Shard) predecessors(name unique.Name) (list []wire.Predecessor) {
 			continue
 		}
 		p := wire.Predecessor{ID: o.ID}
-		if j := s.Table.Slot(s.Table.Handle(&o.ID)); !j.MayBeLeased() && j.State() != table.StateDead && j.State() != table.StateSetAside {
+		if j := s.Table.Slot(s.Table.Handle(&o.ID)); !j.MayBeLeased() && j.State() != jobstate.Dead && j.State() != jobstate.SetAside {
 			p.Created = j.Created()
 		}
 		list = append(list, p)
@@ -211,8 +211,8 @@ func (s *Shard) remindHolders(h jobid.Handle, o *unique.Key, fx *model.Effects) 
 // deleteIfIdle deletes a displaced job if this node knows that no consumer has it.
 func (s *Shard) deleteIfIdle(now unit.Millis, h jobid.Handle, fx *model.Effects) (deleted bool) {
 	j := s.Table.Slot(h)
-	waitsHere := s.owns(h) && !j.WithConsumer() && j.State() != table.StateWaitRepl
-	return (waitsHere || j.State() == table.StateDead) && s.deleteIfDisplaced(now, h, fx)
+	waitsHere := s.owns(h) && !j.WithConsumer() && j.State() != jobstate.WaitRepl
+	return (waitsHere || j.State() == jobstate.Dead) && s.deleteIfDisplaced(now, h, fx)
 }
 
 // deleteIfDisplaced is called before a job returns or dies. It reports whether it has deleted the job instead.

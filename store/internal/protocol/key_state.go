@@ -1,7 +1,7 @@
 package protocol
 
 import (
-	"github.com/disqo/disqo/store/internal/table"
+	"github.com/disqo/disqo/store/internal/jobstate"
 	"github.com/disqo/disqo/store/jobid"
 	"github.com/disqo/disqo/store/model"
 	"github.com/disqo/disqo/store/planted"
@@ -26,7 +26,7 @@ func (s *Shard) keyState(now unit.Millis, name unique.Name, but jobid.ID) (k uni
 			k.Done = append(k.Done, o.ID)
 		case o.HandedOver && o.Over:
 			k.Busy = true
-		case s.Table.Is(&o.ID, table.StateWaitRepl): // if its producer gives up, the job is removed
+		case s.Table.Is(&o.ID, jobstate.WaitRepl): // if its producer gives up, the job is removed
 			k.Busy = true
 		case o.Until > now:
 			if k.Kept == nil || o.Added > latest { // this node may not know that the earlier one was deleted
@@ -49,7 +49,7 @@ func (s *Shard) keyState(now unit.Millis, name unique.Name, but jobid.ID) (k uni
 
 // deleted reports whether this node knows that a job was deleted. Then it has no key any more.
 func (s *Shard) deleted(id *jobid.ID) bool {
-	return s.Table.Is(id, table.StateAcked) && s.Table.Keys().Of(*id) == nil
+	return s.Table.Is(id, jobstate.Acked) && s.Table.Keys().Of(*id) == nil
 }
 
 // mayBeAcked reports whether this node has an acknowledgement with a token for a job that it does not know. Only a holder

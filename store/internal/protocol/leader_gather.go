@@ -1,6 +1,7 @@
 package protocol
 
 import (
+	"github.com/disqo/disqo/store/internal/jobstate"
 	"github.com/disqo/disqo/store/internal/queues"
 	"github.com/disqo/disqo/store/internal/table"
 	"github.com/disqo/disqo/store/jobid"
@@ -95,14 +96,14 @@ func (g *Gathering) Offer(now unit.Millis, cursor *model.Cursor, question *wire.
 		}
 		j := s.Table.Slot(h)
 		q := s.Queues.JobQueue(j)
-		if q.HasExpiry() && j.State() != table.StateAcked {
+		if q.HasExpiry() && j.State() != jobstate.Acked {
 			g.offerList(now, q, j, question, fx)
 		}
 		switch {
-		case j.State() == table.StateQueued && g.needsHandover(h):
+		case j.State() == jobstate.Queued && g.needsHandover(h):
 			s.Passing.noteMisplaced(q)
 		case !s.leaderHolds(h):
-		case j.State() == table.StateAcked:
+		case j.State() == jobstate.Acked:
 			s.notePastElement(now, j.ID())
 			if question.Step == wire.AskAgain || !leader.In(s.Table.Confirmed(h)) {
 				s.sendAcked(now, h, leader, fx)
@@ -113,7 +114,7 @@ func (g *Gathering) Offer(now unit.Millis, cursor *model.Cursor, question *wire.
 			if !leaderHasIt && s.shareWithLeader(h, fx) {
 				ids = append(ids, *j.ID())
 			}
-		case j.State() == table.StateQueued || question.Step == wire.AskAll || !s.Table.Copies(h).QueuedAt(s.Table.View().Leader):
+		case j.State() == jobstate.Queued || question.Step == wire.AskAll || !s.Table.Copies(h).QueuedAt(s.Table.View().Leader):
 			g.leaveToLeader(now, h, fx)
 			ids = append(ids, *j.ID())
 			if q.Total() > 1 {
@@ -162,7 +163,7 @@ func (g *Gathering) leaveToLeader(now unit.Millis, h jobid.Handle, fx *model.Eff
 	s := g.shard
 	j := s.Table.Slot(h)
 	leader := s.Table.View().Leader
-	queued := j.State() == table.StateQueued
+	queued := j.State() == jobstate.Queued
 	if queued {
 		s.Queues.TakeFromQueue(now, h, j)
 	}
@@ -170,9 +171,9 @@ func (g *Gathering) leaveToLeader(now unit.Millis, h jobid.Handle, fx *model.Eff
 	s.Queues.Reschedule(h, func() {
 		c := s.Table.AddCopies(h)
 		newHolder = s.Queues.SetHolders(h, s.Table.Holders(h).With(leader))
-		queued = queued || j.State() == table.StateLocating
+		queued = queued || j.State() == jobstate.Locating
 		c.ForgetStandby()
-		j.BecomeCopy(table.CopyQueued, now+j.RetryMillis())
+		j.BecomeCopy(jobstate.CopyQueued, now+j.RetryMillis())
 		c.NoteLocation(table.LocationQueued, leader, j.Due())
 		c.Unmark(table.FlagUnlocated)
 		c.Mark(table.FlagUnclaimed)
@@ -200,7 +201,7 @@ func (g *Gathering) Wanted(now unit.Millis, from nodeset.Node, ids, wanted []job
 		switch h := s.Table.Handle(&ids[i]); {
 		case h == 0, s.isStale(h):
 			wanted = append(wanted, ids[i])
-		case s.Table.Slot(h).State() == table.StateAcked:
+		case s.Table.Slot(h).State() == jobstate.Acked:
 			s.answerAcked(now, h, nodeset.Of(from), from, fx)
 		default:
 			s.shareImport(h, from, fx)
@@ -252,7 +253,7 @@ func (g *Gathering) QueueElements(now unit.Millis, cursor *model.Cursor, stage w
 			s.timeIsUp(now, h, j, fx)
 		case needed && g.holdsUpStage(h, stage):
 			missing++
-		case !j.LeaderServes() || !s.Table.IsStandby(h) || j.State() == table.StateSetAside:
+		case !j.LeaderServes() || !s.Table.IsStandby(h) || j.State() == jobstate.SetAside:
 		case !s.isGathered(h) || j.MayBeLeased():
 			s.Takeover.considerIfOwnerGone(now, h)
 		case s.dropIfExpired(now, h, fx):
@@ -273,7 +274,7 @@ func (g *Gathering) isNeeded(now unit.Millis, h jobid.Handle) bool {
 	switch {
 	case !s.Queues.JobQueue(j).Limited() && !j.LeaderServes(), s.isGathered(h), s.Queues.RoleFor(s.Queues.JobQueue(j)) != model.Elect:
 		return false
-	case j.State() != table.CopyQueued, !s.Table.IsStandby(h), s.Table.IsRejoining(now), now >= j.Expires(), planted.Is(planted.NoTakeover):
+	case j.State() != jobstate.CopyQueued, !s.Table.IsStandby(h), s.Table.IsRejoining(now), now >= j.Expires(), planted.Is(planted.NoTakeover):
 		return false
 	}
 	return !s.isHeldByPause(h)

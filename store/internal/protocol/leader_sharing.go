@@ -1,6 +1,7 @@
 package protocol
 
 import (
+	"github.com/disqo/disqo/store/internal/jobstate"
 	"github.com/disqo/disqo/store/internal/queues"
 	"github.com/disqo/disqo/store/internal/table"
 	"github.com/disqo/disqo/store/jobid"
@@ -65,7 +66,7 @@ func (p *Passing) shareJob(now unit.Millis, h jobid.Handle, fx *model.Effects) b
 	j := s.Table.Slot(h)
 	leader := s.Table.View().Leader
 	switch {
-	case j.State() == table.StateQueued, j.State() == table.CopyQueued, j.State() == table.StateAcked, s.Table.Holders(h).Has(leader):
+	case j.State() == jobstate.Queued, j.State() == jobstate.CopyQueued, j.State() == jobstate.Acked, s.Table.Holders(h).Has(leader):
 		return false
 	case !j.IsOwn() && s.answers(s.Table.Copies(h).Node()), !s.shareWithLeader(h, fx):
 		return false
@@ -93,12 +94,12 @@ func (s *Shard) reportBusy(now unit.Millis, h jobid.Handle, leader nodeset.Set, 
 	mayKnowMore := s.Table.TokenOf(*j.ID()) != 0 || s.Table.Generation(h) > 0 || j.LeaderServes() && s.Table.HasChanged(h)
 	if mayKnowMore && leader.In(s.Table.Holders(h)) {
 		s.sendUpdate(h, leader, fx)
-		if j.State() == table.CopyQueued && s.isAnnouncedElsewhere(now, c) { // the leader may have heard of a lease, but not of its end
+		if j.State() == jobstate.CopyQueued && s.isAnnouncedElsewhere(now, c) { // the leader may have heard of a lease, but not of its end
 			s.forwardLocation(now, h, c, leader, fx)
 		}
 	}
 	switch {
-	case j.State() == table.StateQueued:
+	case j.State() == jobstate.Queued:
 		return false
 	case c == nil:
 	case j.IsBusy(now):
@@ -153,7 +154,7 @@ func (s *Shard) movesToLeader(h jobid.Handle) bool {
 	if j.Retry() > 0 || !s.Queues.UsedAsList(s.Queues.JobQueue(j)) || !s.Queues.Follows(v.Leader) || v.IsLeaving() || v.LeaderEnds {
 		return false
 	}
-	return j.State() == table.StateDead || j.IsActive() && !s.Table.HandedOver(h)
+	return j.State() == jobstate.Dead || j.IsActive() && !s.Table.HandedOver(h)
 }
 
 // moveToLeader sends the leader a copy of such a job. Leaving.completeDrain goes on.
@@ -172,7 +173,7 @@ func (s *Shard) inheritUnqueued(h jobid.Handle, holders nodeset.Set, fx *model.E
 	switch c := s.Table.Copies(h); {
 	case !s.Table.HandedOver(h):
 		return
-	case s.Table.Slot(h).State() == table.CopySpent:
+	case s.Table.Slot(h).State() == jobstate.CopySpent:
 		s.Queues.Reschedule(h, func() {
 			s.Table.BecomeSpent(h, s.Table.Slot(h))
 			c.Schedule(0)

@@ -7,10 +7,10 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/disqo/disqo/store/internal/jobstate"
 	"github.com/disqo/disqo/store/internal/protocol"
 	"github.com/disqo/disqo/store/internal/queues"
 	"github.com/disqo/disqo/store/internal/storetest"
-	"github.com/disqo/disqo/store/internal/table"
 	"github.com/disqo/disqo/store/jobid"
 	"github.com/disqo/disqo/store/model"
 	"github.com/disqo/disqo/store/nodeset"
@@ -120,7 +120,7 @@ func TestNewLeaderLearnsThatALeaseHasEnded(t *testing.T) {
 		v.Leader = n.NumberOf(1)
 		n.S.SetView(&v)
 	}
-	require.Equal(t, table.CopyLeased, leader.S.Table.Slot(leader.S.Table.Handle(&id)).State())
+	require.Equal(t, jobstate.CopyLeased, leader.S.Table.Slot(leader.S.Table.Handle(&id)).State())
 	follower.Apply(func(s *protocol.Shard) {
 		s.Gathering.Offer(m.Now, model.WholeWalk(), &wire.Gather{Step: wire.AskAll, Round: 1}, nil, &follower.Fx)
 	})

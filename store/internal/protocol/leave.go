@@ -1,6 +1,7 @@
 package protocol
 
 import (
+	"github.com/disqo/disqo/store/internal/jobstate"
 	"github.com/disqo/disqo/store/internal/table"
 	"github.com/disqo/disqo/store/jobid"
 	"github.com/disqo/disqo/store/model"
@@ -65,10 +66,10 @@ func (l *Leaving) drainJob(now unit.Millis, h jobid.Handle, fx *model.Effects) {
 	s := l.shard
 	j := s.Table.Slot(h)
 	switch {
-	case j.State() == table.StateAcked:
+	case j.State() == jobstate.Acked:
 		l.drainAcked(now, h, fx)
 		return
-	case j.State() == table.StateWaitRepl, s.Queues.IsDetached(h), s.awaited(h) && !s.Table.View().IsStopping():
+	case j.State() == jobstate.WaitRepl, s.Queues.IsDetached(h), s.awaited(h) && !s.Table.View().IsStopping():
 		return
 	case s.Table.HandedOver(h): // the answer may say that the job is this node's
 		return
@@ -160,9 +161,9 @@ func (l *Leaving) completeDrain(now unit.Millis, h jobid.Handle, to nodeset.Node
 		s.drop(now, h, fx)
 		return
 	}
-	deadAndAlone := j.State() == table.StateDead && j.Retry() == 0 // that node marks it as dead when it queues it
-	queued := j.State() == table.StateQueued || deadAndAlone
-	if j.State() == table.StateQueued {
+	deadAndAlone := j.State() == jobstate.Dead && j.Retry() == 0 // that node marks it as dead when it queues it
+	queued := j.State() == jobstate.Queued || deadAndAlone
+	if j.State() == jobstate.Queued {
 		s.Queues.TakeFromQueue(now, h, j)
 	}
 	switch {

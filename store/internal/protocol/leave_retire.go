@@ -1,6 +1,7 @@
 package protocol
 
 import (
+	"github.com/disqo/disqo/store/internal/jobstate"
 	"github.com/disqo/disqo/store/internal/table"
 	"github.com/disqo/disqo/store/jobid"
 	"github.com/disqo/disqo/store/model"
@@ -42,11 +43,11 @@ func (l *Leaving) retireJob(now unit.Millis, h jobid.Handle, how model.Retiremen
 	j := s.Table.Slot(h)
 	c := s.Table.Copies(h)
 	switch {
-	case j.State() == table.StateWaitRepl:
+	case j.State() == jobstate.WaitRepl:
 		return s.canHandOut(h) // otherwise its producer has been told
 	case s.Table.HandedOver(h), s.Queues.IsDetached(h):
 		return true
-	case j.State() == table.StateAcked:
+	case j.State() == jobstate.Acked:
 		return l.retireAcked(now, h, how, fx)
 	case how.KeepsJobs:
 		uninformed := l.retireUpdate(now, h, how, fx)
@@ -90,7 +91,7 @@ func (l *Leaving) retireUpdate(now unit.Millis, h jobid.Handle, how model.Retire
 func (l *Leaving) retireKept(now unit.Millis, h jobid.Handle, j *table.Slot, c *table.Copies, how model.Retirement, fx *model.Effects) bool {
 	s := l.shard
 	switch {
-	case j.State() == table.StateQueued && s.Queues.JobQueue(j).Pause() == 0:
+	case j.State() == jobstate.Queued && s.Queues.JobQueue(j).Pause() == 0:
 		if j.Retry() == 0 { // a YOURJOB to a node that stops too would get no answer, and then no node may deliver the job
 			l.drainJob(now, h, fx)
 			return !s.Table.View().Available().Empty()
@@ -148,7 +149,7 @@ func (l *Leaving) handOverToAny(now unit.Millis, h jobid.Handle, fx *model.Effec
 // tells the holders. If this one waited too, it would not stop while consumers elsewhere work through a backlog.
 func (l *Leaving) ackedSinceRetiring(h jobid.Handle, how model.Retirement) bool {
 	s := l.shard
-	if s.Table.Slot(h).State() != table.StateAcked {
+	if s.Table.Slot(h).State() != jobstate.Acked {
 		return false
 	}
 	c := s.Table.Copies(h)

@@ -1,6 +1,7 @@
 package protocol
 
 import (
+	"github.com/disqo/disqo/store/internal/jobstate"
 	"github.com/disqo/disqo/store/internal/table"
 	"github.com/disqo/disqo/store/jobid"
 	"github.com/disqo/disqo/store/model"
@@ -55,7 +56,7 @@ func (l *Leaving) LeaveCopies(now unit.Millis, cursor *model.Cursor, stay nodese
 func (l *Leaving) leavesWithNode(h jobid.Handle, stay nodeset.Set) bool {
 	s := l.shard
 	switch j := s.Table.Slot(h); {
-	case j.State() == table.StateAcked, j.State() == table.StateWaitRepl:
+	case j.State() == jobstate.Acked, j.State() == jobstate.WaitRepl:
 		return false
 	case j.Retry() == 0:
 		return !j.IsSpent()

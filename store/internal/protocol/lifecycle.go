@@ -4,7 +4,7 @@ import (
 	"maps"
 	"slices"
 
-	"github.com/disqo/disqo/store/internal/table"
+	"github.com/disqo/disqo/store/internal/jobstate"
 	"github.com/disqo/disqo/store/jobid"
 	"github.com/disqo/disqo/store/model"
 	"github.com/disqo/disqo/store/unit"
@@ -95,7 +95,7 @@ func (s *Shard) Flush(now unit.Millis, low, high uint16, fx *model.Effects) {
 		}
 	}
 	for _, h := range slices.Sorted(maps.Keys(s.adders)) {
-		if s.Table.Slot(h).State() == table.StateWaitRepl { // a push succeeds, so its copies stay
+		if s.Table.Slot(h).State() == jobstate.WaitRepl { // a push succeeds, so its copies stay
 			s.withdraw(h, fx)
 		}
 		s.notifyAdder(h, model.ErrRemoved, fx)

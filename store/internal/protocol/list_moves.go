@@ -1,6 +1,7 @@
 package protocol
 
 import (
+	"github.com/disqo/disqo/store/internal/jobstate"
 	"github.com/disqo/disqo/store/internal/queues"
 	"github.com/disqo/disqo/store/internal/table"
 	"github.com/disqo/disqo/store/jobid"
@@ -215,7 +216,7 @@ func (s *Shard) TellMoved(now unit.Millis, to *Shard, m *model.Moved, fx *model.
 	}
 	h := s.Table.Handle(&m.Old)
 	newH := to.Table.Handle(&m.New)
-	if _, movedAgain := to.Table.Successor(&m.New); movedAgain || h == 0 || s.Table.Slot(h).State() != table.StateAcked {
+	if _, movedAgain := to.Table.Successor(&m.New); movedAgain || h == 0 || s.Table.Slot(h).State() != jobstate.Acked {
 		return // the timer of the old id repeats the message
 	}
 	if newH == 0 && to.mayHaveLeft(now, &m.New, s.Table.Copies(h).Until()) { // it may not be finished, and in two lists is better than in none
@@ -269,7 +270,7 @@ func sendMissed(now unit.Millis, from, to *Shard, m *model.Moved, fx *model.Effe
 		to.Table.Copies(newH).NoteGiven(node)
 	}
 	waits := needed && from.Table.View().Connected.Has(node) && !from.Table.View().IsStopping()
-	if !waits && from.Table.Is(&m.Old, table.StateAcked) {
+	if !waits && from.Table.Is(&m.Old, jobstate.Acked) {
 		from.confirmAck(now, from.Table.Handle(&m.Old), node, fx)
 	}
 }

@@ -5,7 +5,7 @@ import (
 	"maps"
 	"slices"
 
-	"github.com/disqo/disqo/store/internal/table"
+	"github.com/disqo/disqo/store/internal/jobstate"
 	"github.com/disqo/disqo/store/jobid"
 	"github.com/disqo/disqo/store/unit"
 )
@@ -99,7 +99,7 @@ func (s *Shard) notePastElement(now unit.Millis, id *jobid.ID) {
 // wasTaken reports whether an element was acknowledged or moved. One that was deleted may belong to a push that was refused.
 func (s *Shard) wasTaken(h jobid.Handle) bool {
 	j := s.Table.Slot(h)
-	if j.State() == table.StateAcked && !s.Table.WasDeleted(h) {
+	if j.State() == jobstate.Acked && !s.Table.WasDeleted(h) {
 		return true
 	}
 	_, moved := s.Table.Successor(j.ID())

@@ -1,8 +1,8 @@
 package protocol
 
 import (
+	"github.com/disqo/disqo/store/internal/jobstate"
 	"github.com/disqo/disqo/store/internal/queues"
-	"github.com/disqo/disqo/store/internal/table"
 	"github.com/disqo/disqo/store/jobid"
 	"github.com/disqo/disqo/store/model"
 	"github.com/disqo/disqo/store/unit"
@@ -30,5 +30,5 @@ func (s *Shard) AckPop(now unit.Millis, id *jobid.ID, fx *model.Effects) (bool, 
 // endsAtOnce reports whether a job is a leased element that no other node holds, and of which nothing is kept.
 func (s *Shard) endsAtOnce(h jobid.Handle) bool {
 	j := s.Table.Slot(h)
-	return j.State() == table.StateLeased && s.Table.KindOf(h, j).IsPopped() && s.Table.Copies(h) == nil && s.Table.KeepOf(h) == 0
+	return j.State() == jobstate.Leased && s.Table.KindOf(h, j).IsPopped() && s.Table.Copies(h) == nil && s.Table.KeepOf(h) == 0
 }

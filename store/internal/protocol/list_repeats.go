@@ -4,7 +4,7 @@ import (
 	"errors"
 	"slices"
 
-	"github.com/disqo/disqo/store/internal/table"
+	"github.com/disqo/disqo/store/internal/jobstate"
 	"github.com/disqo/disqo/store/jobid"
 	"github.com/disqo/disqo/store/model"
 	"github.com/disqo/disqo/store/unit"
@@ -20,7 +20,7 @@ var ErrInDoubt = errors.New("store: the push may have been applied before")
 // wasPushed reports whether another attempt has added an element. sure is false if this node cannot tell.
 func (s *Shard) wasPushed(id *jobid.ID, earlier model.Attempt) (pushed, sure bool) {
 	if h := s.Table.Handle(id); h != 0 {
-		return true, s.Table.Slot(h).State() != table.StateAcked || s.wasTaken(h)
+		return true, s.Table.Slot(h).State() != jobstate.Acked || s.wasTaken(h)
 	}
 	if earlier.At == 0 {
 		return false, true

@@ -3,6 +3,7 @@ package protocol
 import (
 	"slices"
 
+	"github.com/disqo/disqo/store/internal/jobstate"
 	"github.com/disqo/disqo/store/internal/table"
 	"github.com/disqo/disqo/store/jobid"
 	"github.com/disqo/disqo/store/model"
@@ -47,7 +48,7 @@ func passAwaited(from, to *Shard, old, next *jobid.ID) {
 func (s *Shard) isSafe(h jobid.Handle) bool {
 	j := s.Table.Slot(h)
 	c := s.Table.Copies(h)
-	if j.State() == table.StateAcked {
+	if j.State() == jobstate.Acked {
 		return !s.Table.IsWithheld(j.ID()) // otherwise it has been replaced in its turn
 	}
 	return c == nil || s.Table.Confirmed(h).Len() >= int(min(j.Repl(), max(2, c.Sync())))
@@ -80,7 +81,7 @@ func (s *Shard) reviewAddition(id *jobid.ID, fx *model.Effects) {
 // awaitsMoreCopies reports whether a live job has fewer copies than it wants and the cluster can hold.
 func (s *Shard) awaitsMoreCopies(h jobid.Handle) bool {
 	j := s.Table.Slot(h)
-	return j.State() != table.StateAcked && s.Table.Copies(h) != nil && s.Table.Confirmed(h).Len() < min(int(j.Repl()), s.Table.View().Known.Len()+1)
+	return j.State() != jobstate.Acked && s.Table.Copies(h) != nil && s.Table.Confirmed(h).Len() < min(int(j.Repl()), s.Table.View().Known.Len()+1)
 }
 
 // noteCopied is called when another node has confirmed a copy. A job that was replaced meanwhile is safe, too: that node keeps
@@ -147,7 +148,7 @@ func (s *Shard) Release(now unit.Millis, ids []jobid.ID, fx *model.Effects) {
 	for i := range ids {
 		id := &ids[i]
 		s.Table.DropWithheld(id)
-		if h := s.Table.Handle(id); h != 0 && s.Table.Slot(h).State() == table.StateAcked {
+		if h := s.Table.Handle(id); h != 0 && s.Table.Slot(h).State() == jobstate.Acked {
 			c := s.Table.Copies(h)
 			s.Queues.Reschedule(h, func() { c.ResumeCollecting(now) })
 			if s.Table.View().IsStopping() {

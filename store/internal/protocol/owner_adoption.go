@@ -1,6 +1,7 @@
 package protocol
 
 import (
+	"github.com/disqo/disqo/store/internal/jobstate"
 	"github.com/disqo/disqo/store/internal/table"
 	"github.com/disqo/disqo/store/jobid"
 	"github.com/disqo/disqo/store/model"
@@ -31,7 +32,7 @@ func (t *Takeover) adopt(now unit.Millis, h jobid.Handle, fx *model.Effects) {
 	case s.Table.IsRejoining(now), s.Table.View().IsLeaving(), s.awaitsOwner(h):
 		t.adoptLater(now, h)
 		return
-	case j.State() == table.CopyDelayed:
+	case j.State() == jobstate.CopyDelayed:
 		s.Queues.Reschedule(h, func() {
 			s.Table.TakeOverDelay(h, j.DelayEnd())
 			c.SetAsked(table.AskedNobody)
@@ -89,15 +90,15 @@ func (s *Shard) resign(now unit.Millis, h jobid.Handle, to nodeset.Node) {
 	s.Queues.Reschedule(h, func() {
 		c.ForgetLocation()
 		c.PresumeOwner(to)
-		if j.State() != table.StateDelayed {
-			j.BecomeCopy(j.State()|table.AtOwner, j.Due())
+		if j.State() != jobstate.Delayed {
+			j.BecomeCopy(j.State()|jobstate.AtOwner, j.Due())
 			return
 		}
 		c.Mark(table.FlagUnclaimed)
 		if j.Due() > now {
-			j.BecomeCopy(table.CopyDelayed, min(j.Due()+j.RetryMillis()-table.MaxJitter, model.MaxTime-1))
+			j.BecomeCopy(jobstate.CopyDelayed, min(j.Due()+j.RetryMillis()-table.MaxJitter, model.MaxTime-1))
 		} else {
-			j.BecomeCopy(table.CopyQueued, j.Due())
+			j.BecomeCopy(jobstate.CopyQueued, j.Due())
 		}
 	})
 }
@@ -161,18 +162,18 @@ func (s *Shard) onDelayed(now unit.Millis, from nodeset.Node, m *wire.Delayed, f
 		s.sendUpdate(h, nodeset.Of(from), fx)
 	}
 	switch {
-	case j.State() == table.CopyDelayed:
+	case j.State() == jobstate.CopyDelayed:
 		s.Queues.Reschedule(h, func() {
 			c.ResumeClock()
 			c.PresumeOwner(from)
 			c.Mark(table.FlagUnclaimed)
 		})
 		s.Takeover.considerIfOwnerGone(now, h)
-	case j.State() == table.StateDelayed && s.losesDelay(h, from, m):
+	case j.State() == jobstate.Delayed && s.losesDelay(h, from, m):
 		s.resign(now, h, from)
 		s.Table.JournalState(h, table.NotAwaited, fx)
 		s.Takeover.considerIfOwnerGone(now, h)
-	case j.State() == table.StateDelayed, m.Adopted:
+	case j.State() == jobstate.Delayed, m.Adopted:
 		s.announce(now, s.Table.Others(h).Minus(s.Table.View().Gone), h, fx)
 	}
 }

@@ -5,8 +5,8 @@ package protocol_test
 import (
 	"testing"
 
+	"github.com/disqo/disqo/store/internal/jobstate"
 	"github.com/disqo/disqo/store/internal/storetest"
-	"github.com/disqo/disqo/store/internal/table"
 )
 
 func TestAdoptedJobHasOneOwnerAndKeepsItsTime(t *testing.T) {
@@ -19,7 +19,7 @@ func TestAdoptedJobHasOneOwnerAndKeepsItsTime(t *testing.T) {
 		"all restart":       func(m *storetest.Mesh, _ int) { m.RestartAll(m.SaveLogs(), 0, 1, 2); m.Connect(0, 1, 2) },
 		"two adopters meet": func(m *storetest.Mesh, adopter int) { m.Kill(adopter); m.Run(500); m.Connect(adopter) },
 	}
-	for _, state := range []table.JobState{table.StateDelayed, table.StateLeased, table.StateBackingOff} {
+	for _, state := range []jobstate.State{jobstate.Delayed, jobstate.Leased, jobstate.BackingOff} {
 		for name, sequel := range sequels {
 			t.Run(state.String()+"/"+name, func(t *testing.T) {
 				m, id := jobInState(t, state)
@@ -31,7 +31,7 @@ func TestAdoptedJobHasOneOwnerAndKeepsItsTime(t *testing.T) {
 				m.RequireOneOwner(t, id, state)
 				m.RequireNotQueued(id, due-m.Now)
 				m.Run(6000)
-				m.RequireOneOwner(t, id, table.StateQueued)
+				m.RequireOneOwner(t, id, jobstate.Queued)
 			})
 		}
 	}

@@ -5,27 +5,27 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/disqo/disqo/store/internal/jobstate"
 	"github.com/disqo/disqo/store/internal/protocol"
 	"github.com/disqo/disqo/store/internal/storetest"
-	"github.com/disqo/disqo/store/internal/table"
 	"github.com/disqo/disqo/store/jobid"
 	"github.com/disqo/disqo/store/model"
 )
 
 // jobInState returns three nodes, of which the first owns a job. Unless that is queued, it is due in a minute.
-func jobInState(t *testing.T, state table.JobState) (*storetest.Mesh, jobid.ID) {
+func jobInState(t *testing.T, state jobstate.State) (*storetest.Mesh, jobid.ID) {
 	m := storetest.NewMesh(t, 3)
 	n := m.Nodes[0]
 	spec := m.Spec("q", "b", 3, 3, 60)
-	if state == table.StateDelayed {
+	if state == jobstate.Delayed {
 		spec.Delay = 60
 	}
 	id, _ := n.Add(spec)
 	m.Pass(10)
-	if state.In(table.BusyStates) {
+	if state.In(jobstate.AnyBusy) {
 		n.Fetch("q", 1)
 	}
-	if state == table.StateBackingOff {
+	if state == jobstate.BackingOff {
 		n.Apply(func(s *protocol.Shard) { s.Nack(m.Now, &id, &protocol.Refusal{Delay: 60}, &n.Fx) })
 	}
 	m.Pass(200)
@@ -35,7 +35,7 @@ func jobInState(t *testing.T, state table.JobState) (*storetest.Mesh, jobid.ID) 
 // Each node starts from the backup of a node that had only a copy.
 func TestRestoredCopiesGetAnOwner(t *testing.T) {
 	t.Parallel()
-	for _, state := range []table.JobState{table.StateQueued, table.StateDelayed, table.StateLeased, table.StateBackingOff} {
+	for _, state := range []jobstate.State{jobstate.Queued, jobstate.Delayed, jobstate.Leased, jobstate.BackingOff} {
 		m, id := jobInState(t, state)
 		backup := storetest.LogSnapshot(m.Nodes[1])
 		for _, n := range m.Nodes {
@@ -50,7 +50,7 @@ func TestRestoredCopiesGetAnOwner(t *testing.T) {
 // The consumer has given the job back on the other side of a partition.
 func TestAdoptedLeaseEndsWithThatOfTheFormerOwner(t *testing.T) {
 	t.Parallel()
-	m, id := jobInState(t, table.StateLeased)
+	m, id := jobInState(t, jobstate.Leased)
 	m.Kill(0)
 	m.Run(500)
 	n := m.Nodes[0]
@@ -58,13 +58,13 @@ func TestAdoptedLeaseEndsWithThatOfTheFormerOwner(t *testing.T) {
 	m.InFlight = nil
 	m.Connect(0)
 	m.Run(500)
-	require.Zero(t, m.RequireOneOwner(t, id, table.StateQueued))
+	require.Zero(t, m.RequireOneOwner(t, id, jobstate.Queued))
 }
 
 // The links of a frozen owner have stayed open, so it sees no reason to announce its jobs again.
 func TestThawedOwnerObjectsToAnAdoption(t *testing.T) {
 	t.Parallel()
-	for _, state := range []table.JobState{table.StateLeased, table.StateBackingOff} {
+	for _, state := range []jobstate.State{jobstate.Leased, jobstate.BackingOff} {
 		m, id := jobInState(t, state)
 		n := m.Nodes[1]
 		n.Apply(func(s *protocol.Shard) { protocol.Adopt(&s.Takeover, m.Now, s.Table.Handle(&id), &n.Fx) })
@@ -77,7 +77,7 @@ func TestThawedOwnerObjectsToAnAdoption(t *testing.T) {
 // The owner is gone, but the last holder takes the lease to be at a node that only has a copy, and drops it.
 func TestLeaseIsAdoptedWhenItsSupposedOwnerLeaves(t *testing.T) {
 	t.Parallel()
-	m, id := jobInState(t, table.StateLeased)
+	m, id := jobInState(t, jobstate.Leased)
 	m.CopiesAt(id, 2).PresumeOwner(m.Nodes[2].NumberOf(1))
 	m.CopiesAt(id, 1).PresumeOwner(m.Nodes[1].NumberOf(2))
 	m.Kill(0)
@@ -85,5 +85,5 @@ func TestLeaseIsAdoptedWhenItsSupposedOwnerLeaves(t *testing.T) {
 	n := m.Nodes[1]
 	n.Apply(func(s *protocol.Shard) { protocol.DropCopy(s, m.Now, s.Table.Handle(&id), &n.Fx) })
 	m.Run(2000)
-	require.True(t, m.Nodes[2].S.Table.Is(&id, table.StateLeased))
+	require.True(t, m.Nodes[2].S.Table.Is(&id, jobstate.Leased))
 }

@@ -1,6 +1,7 @@
 package protocol
 
 import (
+	"github.com/disqo/disqo/store/internal/jobstate"
 	"github.com/disqo/disqo/store/internal/table"
 	"github.com/disqo/disqo/store/jobid"
 	"github.com/disqo/disqo/store/model"
@@ -115,9 +116,9 @@ func (s *Shard) announce(now unit.Millis, to nodeset.Set, h jobid.Handle, fx *mo
 		return false
 	case j.IsBusy(now):
 		s.sendLeased(now, h, to, causedByNode, fx)
-	case j.State() == table.StateQueued:
+	case j.State() == jobstate.Queued:
 		s.sendQueued(h, to, causedByNode, fx)
-	case j.State() == table.StateDelayed:
+	case j.State() == jobstate.Delayed:
 		s.send(to, &wire.Delayed{ID: *j.ID(), Adopted: s.Table.IsAdopted(h), MayYield: true}, fx)
 	default:
 		return false

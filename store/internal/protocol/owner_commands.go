@@ -1,6 +1,7 @@
 package protocol
 
 import (
+	"github.com/disqo/disqo/store/internal/jobstate"
 	"github.com/disqo/disqo/store/internal/table"
 	"github.com/disqo/disqo/store/jobid"
 	"github.com/disqo/disqo/store/model"
@@ -71,7 +72,7 @@ func (s *Shard) owns(h jobid.Handle) bool {
 	if j.Retry() == 0 {
 		return j.IsOwn()
 	}
-	hasOneOwner := j.State() != table.StateDead
+	hasOneOwner := j.State() != jobstate.Dead
 	return j.IsOwn() && hasOneOwner || s.Table.Others(h).Empty()
 }
 
@@ -90,7 +91,7 @@ func (s *Shard) disown(h jobid.Handle, t *wire.Target) (r wire.Result, hint node
 	switch others := s.Table.Others(h); {
 	case j.Retry() == 0 && !others.Empty():
 		hint = others.At(0)
-	case j.State() != table.StateDead:
+	case j.State() != jobstate.Dead:
 		r.Number = c.Number()
 		hint = c.Node()
 	}

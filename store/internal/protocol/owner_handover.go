@@ -3,6 +3,7 @@ package protocol
 import (
 	"errors"
 
+	"github.com/disqo/disqo/store/internal/jobstate"
 	"github.com/disqo/disqo/store/internal/table"
 	"github.com/disqo/disqo/store/jobid"
 	"github.com/disqo/disqo/store/model"
@@ -26,7 +27,7 @@ func (s *Shard) HandOverKicked(now unit.Millis, id *jobid.ID, to nodeset.Node, f
 	if h == 0 || !s.Table.View().Available().Minus(s.Table.View().Full).Has(to) {
 		return
 	}
-	if j := s.Table.Slot(h); j.State() == table.StateQueued && j.Retry() > 0 && !s.Queues.UsedAsList(s.Queues.JobQueue(j)) {
+	if j := s.Table.Slot(h); j.State() == jobstate.Queued && j.Retry() > 0 && !s.Queues.UsedAsList(s.Queues.JobQueue(j)) {
 		s.Table.AddCopies(h).NoteGiven(to) // it has the body
 		s.transfer(now, h, to, evenUnasked, fx)
 	}
@@ -53,7 +54,7 @@ func (s *Shard) transfer(now unit.Millis, h jobid.Handle, to nodeset.Node, unask
 		if j.Retry() == 0 {
 			s.Table.BecomeMoved(now, h)
 		} else {
-			j.BecomeCopy(table.CopyQueued, now+j.RetryMillis()+s.Table.Jitter())
+			j.BecomeCopy(jobstate.CopyQueued, now+j.RetryMillis()+s.Table.Jitter())
 			c.SetOwn(table.LocationQueued)
 			c.NoteLocation(c.Location(), to, j.Due())
 		}
@@ -104,7 +105,7 @@ func (s *Shard) onRefused(now unit.Millis, from nodeset.Node, m *wire.Refused, f
 	}
 	j := s.Table.Slot(h)
 	c := s.Table.Copies(h)
-	if c == nil || j.State() == table.StateAcked {
+	if c == nil || j.State() == jobstate.Acked {
 		return
 	}
 	moved := s.Table.HandedOver(h)
@@ -194,7 +195,7 @@ func (s *Shard) takeJob(now unit.Millis, from nodeset.Node, m *wire.YourJob, fx 
 	}
 	once := m.Job.Retry == 0
 	h := s.Table.Handle(&m.ID)
-	if h != 0 && s.Table.Slot(h).State() == table.StateWaitRepl && s.Table.IsExternal(h) {
+	if h != 0 && s.Table.Slot(h).State() == jobstate.WaitRepl && s.Table.IsExternal(h) {
 		return errNotNeeded
 	}
 	if h != 0 {
@@ -227,7 +228,7 @@ func (s *Shard) takeJob(now unit.Millis, from nodeset.Node, m *wire.YourJob, fx 
 		s.announceSoon(now, h)
 		s.Queues.CountSupplied(now, s.Table.Slot(h), from)
 	} else if !s.takeKnownJob(now, h, from, &m.Copy, fx) {
-		if once || s.Table.Slot(h).State() == table.StateAcked { // SETACK is the answer for an acknowledged job
+		if once || s.Table.Slot(h).State() == jobstate.Acked { // SETACK is the answer for an acknowledged job
 			return nil
 		}
 	}
@@ -249,7 +250,7 @@ func (s *Shard) leaveTo(now unit.Millis, from nodeset.Node, m *wire.Copy, fx *mo
 // takeKnownJob accepts the handover of a job that this node knows already. It returns false if the job is not queued here.
 func (s *Shard) takeKnownJob(now unit.Millis, h jobid.Handle, from nodeset.Node, m *wire.Copy, fx *model.Effects) bool {
 	j := s.Table.Slot(h)
-	if j.State() == table.StateAcked {
+	if j.State() == jobstate.Acked {
 		s.answerAcked(now, h, m.Holders.With(from), from, fx)
 		return false
 	}

@@ -1,6 +1,7 @@
 package protocol
 
 import (
+	"github.com/disqo/disqo/store/internal/jobstate"
 	"github.com/disqo/disqo/store/internal/table"
 	"github.com/disqo/disqo/store/jobid"
 	"github.com/disqo/disqo/store/model"
@@ -79,7 +80,7 @@ func (s *Shard) locateJob(now unit.Millis, h jobid.Handle, fx *model.Effects) {
 	j := s.Table.Slot(h)
 	c := s.Table.Copies(h)
 	switch {
-	case j.State() != table.StateLocating:
+	case j.State() != jobstate.Locating:
 		s.seekOwner(now, h)
 		return
 	case s.Queues.JobQueue(j).Pause()&model.PauseIn != 0, c.Until() > now, s.isGathered(h):
@@ -109,9 +110,9 @@ func (s *Shard) seekOwner(now unit.Millis, h jobid.Handle) {
 	j := s.Table.Slot(h)
 	c := s.Table.Copies(h)
 	switch {
-	case !j.State().In(table.CopyStates) || c.Node() != nodeset.Self || c.Asked() > table.Resting:
-	case j.State() == table.CopyQueued && s.isGathered(h):
-	case j.State() == table.CopyQueued && !c.Is(table.FlagUnclaimed) && !s.Queues.JobQueue(j).Limited():
+	case !j.State().In(jobstate.AnyCopy) || c.Node() != nodeset.Self || c.Asked() > table.Resting:
+	case j.State() == jobstate.CopyQueued && s.isGathered(h):
+	case j.State() == jobstate.CopyQueued && !c.Is(table.FlagUnclaimed) && !s.Queues.JobQueue(j).Limited():
 	case s.Table.IsRejoining(now) || !s.Table.Others(h).And(s.Table.View().Known).In(s.Table.View().Available()):
 		s.locating.on = true
 		s.locating.found = true
@@ -158,8 +159,8 @@ func (s *Shard) answerLocate(now unit.Millis, h jobid.Handle, from nodeset.Node,
 	delete(s.locating.absent, h)
 	if c.Location() == table.LocationUnknown {
 		c.PresumeOwnerUntil(from, now+locateWait)
-		if j.State() == table.StateSetAside && j.Retry() > 0 {
-			s.Queues.Reschedule(h, func() { j.BecomeCopy(table.CopyQueued, j.Due()) })
+		if j.State() == jobstate.SetAside && j.Retry() > 0 {
+			s.Queues.Reschedule(h, func() { j.BecomeCopy(jobstate.CopyQueued, j.Due()) })
 		}
 	}
 	s.send(nodeset.Of(from), &wire.Absent{ID: *j.ID(), Number: c.Number(), Holders: s.Table.Holders(h)}, fx)
@@ -215,7 +216,7 @@ func (s *Shard) endLocating(now unit.Millis, h jobid.Handle, fx *model.Effects) 
 // locatesWithout reports whether locating can go on although a holder has lost its data. It can after a thaw, if that node was not
 // known to have a copy, or a third holder would have heard of a delivery there.
 func (s *Shard) locatesWithout(h jobid.Handle, emptied nodeset.Node) bool {
-	if !s.locating.thawed || s.Table.Slot(h).State() != table.StateLocating {
+	if !s.locating.thawed || s.Table.Slot(h).State() != jobstate.Locating {
 		return false
 	}
 	witnesses := s.Table.Confirmed(h).And(s.Table.View().Available()).Without(emptied)
@@ -227,7 +228,7 @@ func (s *Shard) stopLocating(h jobid.Handle) {
 	j := s.Table.Slot(h)
 	c := s.Table.Copies(h)
 	c.Unmark(table.FlagUnlocated)
-	if j.State() == table.StateLocating {
-		s.Queues.Reschedule(h, func() { j.BecomeCopy(table.CopyQueued, j.Due()) })
+	if j.State() == jobstate.Locating {
+		s.Queues.Reschedule(h, func() { j.BecomeCopy(jobstate.CopyQueued, j.Due()) })
 	}
 }

@@ -1,6 +1,7 @@
 package protocol
 
 import (
+	"github.com/disqo/disqo/store/internal/jobstate"
 	"github.com/disqo/disqo/store/internal/table"
 	"github.com/disqo/disqo/store/jobid"
 	"github.com/disqo/disqo/store/model"
@@ -106,20 +107,20 @@ func (s *Shard) receiveLocation(now unit.Millis, a *announcement, fx *model.Effe
 		return
 	}
 	j := s.Table.Slot(h)
-	if j.State() == table.StateWaitRepl {
+	if j.State() == jobstate.WaitRepl {
 		s.onGotJob(now, a.from, &wire.GotJob{ID: a.ID}, fx) // a node that has the job queued also holds it
 		h = s.Table.Handle(&a.ID)
-		if h == 0 || j.State() == table.StateWaitRepl {
+		if h == 0 || j.State() == jobstate.WaitRepl {
 			return
 		}
 	}
-	if j.State() == table.StateAcked {
+	if j.State() == jobstate.Acked {
 		s.answerAcked(now, h, nodeset.Of(a.from), a.from, fx)
 		return
 	}
 	stranger := !a.firstHand() && !s.Table.Holders(h).Has(a.Node)
 	s.learnHolders(h, a.from, a.holders.With(a.Node), fx)
-	if j.State() == table.StateDead {
+	if j.State() == jobstate.Dead {
 		return
 	}
 	s.remindOwner(h, a, fx)
@@ -136,13 +137,13 @@ func (s *Shard) receiveLocation(now unit.Millis, a *announcement, fx *model.Effe
 		a.byClient = true // this node was away when the client ended or took over its lease
 	}
 	wasHere := s.Table.Copies(h).Node() == nodeset.Self
-	hadLease := j.State() == table.StateLeased
+	hadLease := j.State() == jobstate.Leased
 	if a.kind == table.LocationQueued {
 		s.queuedElsewhere(now, h, a, fx)
 	} else {
 		s.leasedElsewhere(now, h, a, fx)
 	}
-	if a.takesBack() && hadLease && j.State() != table.StateLeased {
+	if a.takesBack() && hadLease && j.State() != jobstate.Leased {
 		s.Table.NoteLapse(h)
 	}
 	if s.Table.Copies(h).Node() != nodeset.Self && j.IsActive() {
@@ -180,7 +181,7 @@ func (s *Shard) recallOwnLease(now unit.Millis, h jobid.Handle, a *announcement,
 		return
 	}
 	own.NoteDelivery(a.uncounted, a.Attributes)
-	if !a.backingOff || j.State() != table.CopyBackingOff {
+	if !a.backingOff || j.State() != jobstate.CopyBackingOff {
 		return
 	}
 	s.Queues.Reschedule(h, func() { s.Table.BecomeBackingOff(h, min(now+a.Left, model.MaxTime-1), own.RestsGroup()) })
@@ -193,15 +194,15 @@ func (s *Shard) leasedElsewhere(now unit.Millis, h jobid.Handle, a *announcement
 	c := s.Table.Copies(h)
 	j.RaiseCounts(a.Counts)
 	switch own := j.IsBusy(now); {
-	case !a.byClient && own && j.State() == table.StateBackingOff && table.FollowsClient(c.Number(), a.Number): // a client has ended that lease
+	case !a.byClient && own && j.State() == jobstate.BackingOff && table.FollowsClient(c.Number(), a.Number): // a client has ended that lease
 	case !a.byClient && own && c.Asked() < table.AskedAll: // the own lease counts until this node asks
 		s.outlastLease(now, h, a, fx)
 		// If the sender has only adopted the lease, this makes it give way. The number stays lower, so it gets no answer of this kind.
 		if a.firstHand() && model.Later(a.Number, c.Number()) {
 			s.sendLeased(now, h, nodeset.Of(a.from), causedByNode, fx)
 		}
-	case !a.byClient && a.backingOff && s.Queues.JobQueue(j).Limited() && j.State() == table.StateLeased: // an old back-off must not free the slot
-	case j.State() == table.StateQueued:
+	case !a.byClient && a.backingOff && s.Queues.JobQueue(j).Limited() && j.State() == jobstate.Leased: // an old back-off must not free the slot
+	case j.State() == jobstate.Queued:
 		s.resolveConflict(now, h, a, fx)
 	default:
 		if a.byClient && a.concernsThirdNode(now, c) && s.isNewer(h, a) {
@@ -234,14 +235,14 @@ func (s *Shard) queuedElsewhere(now unit.Millis, h jobid.Handle, a *announcement
 		if a.firstHand() {
 			s.reannounceLease(now, h, a.Number, nodeset.Of(a.from), fx)
 		}
-	case j.State() == table.StateQueued:
+	case j.State() == jobstate.Queued:
 		s.resolveConflict(now, h, a, fx)
 	case a.byClient && !a.firstHand() && !j.IsBusy(now) && model.Later(c.Number(), a.Number):
 		// The job has moved on since that command. This node may have dequeued it, or wait for the answer to a handover.
 	case !forced && s.namesDoubtedOwner(h, a):
 		c.Observe(a.Number) // so that the sender believes the new owner
 	default:
-		ownLease := j.State().In(table.BusyStates)
+		ownLease := j.State().In(jobstate.AnyBusy)
 		switch {
 		case c.Node() == nodeset.Self:
 			s.Queues.Reschedule(h, func() {
@@ -296,7 +297,7 @@ func (s *Shard) isNewer(h jobid.Handle, a *announcement) bool {
 	asking := c.Node() != nodeset.Self && c.WaitsForAnswer()
 	unsure := c.Location() == table.LocationUnknown || asking
 	switch {
-	case s.Table.Slot(h).State() == table.StateLocating && a.kind == table.LocationQueued && !asking:
+	case s.Table.Slot(h).State() == jobstate.Locating && a.kind == table.LocationQueued && !asking:
 		return model.Later(a.Number, c.Number()) // otherwise that node may give way to what this one said before its freeze
 	case a.firstHand() && unsure:
 		return true
@@ -352,7 +353,7 @@ func (s *Shard) acceptLocation(now unit.Millis, h jobid.Handle, a *announcement,
 	c.Observe(a.Number)
 	c.Unmark(table.FlagUnlocated)
 	// After a restart, this node must know whether a consumer has the job and whose it is, and that it is not delayed any more.
-	mustLog := a.kind == table.LocationLeased || j.MayBeLeased() || j.State() == table.StateDelayed
+	mustLog := a.kind == table.LocationLeased || j.MayBeLeased() || j.State() == jobstate.Delayed
 	atRest := c.Asked() == table.AskedNobody || c.Asked() == table.Resting
 	confirms := atRest && c.Is(table.FlagUnclaimed) && a.Node == c.Node() // a third node repeats what the owner has said
 	mayRest := a.firstHand() || confirms
@@ -388,12 +389,12 @@ func (s *Shard) isOverruled(c *table.Copies, a *announcement) bool {
 
 // followOwner gives a copy the state that an announcement names. Call it within Reschedule.
 func (s *Shard) followOwner(h jobid.Handle, a *announcement, retryAt unit.Millis) {
-	st := table.CopyLeased
+	st := jobstate.CopyLeased
 	switch own := s.Table.Attributes(h); {
 	case a.kind == table.LocationQueued:
-		st = table.CopyQueued
+		st = jobstate.CopyQueued
 	case a.backingOff && own != nil:
-		st = table.CopyBackingOff
+		st = jobstate.CopyBackingOff
 		own.SetRestsGroup(a.Attributes != nil && a.Attributes.RestsGroup)
 	}
 	s.Table.Slot(h).BecomeCopy(st, retryAt)

@@ -7,6 +7,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/disqo/disqo/store/internal/jobstate"
 	"github.com/disqo/disqo/store/internal/protocol"
 	"github.com/disqo/disqo/store/internal/storetest"
 	"github.com/disqo/disqo/store/internal/table"
@@ -106,7 +107,7 @@ func forgetLocations(m *storetest.Mesh, id jobid.ID) {
 			h := s.Table.Handle(&id)
 			j := s.Table.Slot(h)
 			c := s.Table.Copies(h)
-			if j.State() == table.StateQueued {
+			if j.State() == jobstate.Queued {
 				s.Queues.Dequeue(m.Now, &id, &n.Fx)
 			}
 			s.Table.StopTimer(s.Table.Slot(h))

@@ -1,6 +1,7 @@
 package protocol
 
 import (
+	"github.com/disqo/disqo/store/internal/jobstate"
 	"github.com/disqo/disqo/store/internal/table"
 	"github.com/disqo/disqo/store/jobid"
 	"github.com/disqo/disqo/store/model"
@@ -65,7 +66,7 @@ func (s *Shard) onWillQueue(now unit.Millis, from nodeset.Node, m *wire.WillQueu
 		return
 	}
 	j := s.Table.Slot(h)
-	if j.State() == table.StateAcked {
+	if j.State() == jobstate.Acked {
 		s.answerAcked(now, h, nodeset.Of(from), from, fx)
 		return
 	}
@@ -83,7 +84,7 @@ func (s *Shard) onWillQueue(now unit.Millis, from nodeset.Node, m *wire.WillQueu
 	atThirdNode := s.atThirdNode(now, c, from)
 	suspectsLoss := m.Audit || m.Takeover
 	switch {
-	case j.State() == table.StateQueued, j.State() == table.StateWaitRepl: // in WaitRepl it will be queued here soon
+	case j.State() == jobstate.Queued, j.State() == jobstate.WaitRepl: // in WaitRepl it will be queued here soon
 		c.Observe(m.Number)
 		c.SetOwn(table.LocationQueued)
 		s.sendQueued(h, s.Table.Others(h), causedByNode, fx)
@@ -130,7 +131,7 @@ func (s *Shard) overtaken(now unit.Millis, c *table.Copies, from nodeset.Node, n
 func (s *Shard) delayEndsSoon(now unit.Millis, h jobid.Handle) bool {
 	j := s.Table.Slot(h)
 	soon := j.Due() <= now+max(2*table.DeferMax, j.RetryMillis())
-	return j.State() == table.StateDelayed && soon && s.Queues.JobQueue(j).Pause()&model.PauseIn == 0
+	return j.State() == jobstate.Delayed && soon && s.Queues.JobQueue(j).Pause()&model.PauseIn == 0
 }
 
 // returnsFromDequeue reports whether DEQUEUE has taken a job out of the queue here, and it has yet to return.
@@ -138,7 +139,7 @@ func (s *Shard) returnsFromDequeue(now unit.Millis, h jobid.Handle) bool {
 	j := s.Table.Slot(h)
 	c := s.Table.Copies(h)
 	returns := now < j.Due() && j.Due() <= now+j.RetryMillis()
-	return s.Table.IsStandby(h) && j.State() == table.StateSetAside && !c.Is(table.FlagsOfStandby) && returns && !s.isHeldByPause(h)
+	return s.Table.IsStandby(h) && j.State() == jobstate.SetAside && !c.Is(table.FlagsOfStandby) && returns && !s.isHeldByPause(h)
 }
 
 // maxDeferrals is how often a node waits for other holders before it queues a job.

@@ -6,6 +6,7 @@ import (
 	"math"
 	"slices"
 
+	"github.com/disqo/disqo/store/internal/jobstate"
 	"github.com/disqo/disqo/store/internal/queues"
 	"github.com/disqo/disqo/store/internal/table"
 	"github.com/disqo/disqo/store/jobid"
@@ -116,7 +117,7 @@ func (t *Takeover) Find(now unit.Millis, cursor *model.Cursor, restarted nodeset
 		case c.Asked() == table.InLine && c.Is(table.FlagInherited), planted.Is(planted.NoTakeover):
 		case c.Node() != nodeset.Self && !present.Has(c.Node()), s.isOverdue(h), c.AwaitsAdoption(), !s.knowsWhere(h, c) && !s.Table.Others(h).In(present):
 			t.consider(now, h)
-		case s.Table.Slot(h).State() == table.StateLocating && s.Table.Others(h).Empty(): // no holder is left to answer
+		case s.Table.Slot(h).State() == jobstate.Locating && s.Table.Others(h).Empty(): // no holder is left to answer
 			t.consider(now, h)
 		}
 	}
@@ -157,7 +158,7 @@ func (t *Takeover) consider(now unit.Millis, h jobid.Handle) {
 		}
 		switch {
 		case c.WaitsForAnswer():
-		case leased, j.State() == table.CopyDelayed:
+		case leased, j.State() == jobstate.CopyDelayed:
 			if before != table.Adopting {
 				c.SetAsked(table.ToAdopt)
 			}
@@ -321,7 +322,7 @@ func (t *Takeover) askHolders(now unit.Millis, job ownerlessJob, fx *model.Effec
 		}
 	})
 	c.SetDeferrals(0)
-	if j.State() != table.CopyDelayed { // its owner might answer QUEUED, which would end the delay here; it objects in onDelayed instead
+	if j.State() != jobstate.CopyDelayed { // its owner might answer QUEUED, which would end the delay here; it objects in onDelayed instead
 		m := s.question(job.h)
 		m.Takeover = true
 		s.send(s.Table.Others(job.h).Minus(s.Table.View().Gone), m, fx)

@@ -1,6 +1,7 @@
 package protocol
 
 import (
+	"github.com/disqo/disqo/store/internal/jobstate"
 	"github.com/disqo/disqo/store/internal/table"
 	"github.com/disqo/disqo/store/jobid"
 	"github.com/disqo/disqo/store/model"
@@ -55,7 +56,7 @@ func (s *Shard) awaitsOwner(h jobid.Handle) bool {
 		return !s.Table.Others(h).Empty()
 	case v.Distant.Empty() || !s.Table.IsStandby(h):
 		return false
-	case v.ByMajority && s.Table.Slot(h).State() != table.StateSetAside: // it may have moved to any holder
+	case v.ByMajority && s.Table.Slot(h).State() != jobstate.SetAside: // it may have moved to any holder
 		return !s.Table.Others(h).And(v.Distant).Empty()
 	default:
 		return v.Distant.Has(c.Node())
@@ -109,7 +110,7 @@ func (s *Shard) isHeldByPause(h jobid.Handle) bool {
 // endDelayOfCopy is called when the DELAY of a copy ends. Its owner queues the job now, unless it is gone.
 func (s *Shard) endDelayOfCopy(now unit.Millis, h jobid.Handle) {
 	j := s.Table.Slot(h)
-	s.Queues.Reschedule(h, func() { j.BecomeCopy(table.CopyQueued, j.Due()) })
+	s.Queues.Reschedule(h, func() { j.BecomeCopy(jobstate.CopyQueued, j.Due()) })
 	if s.Table.Copies(h).AwaitsAdoption() {
 		s.Takeover.consider(now, h)
 	} else {

@@ -1,8 +1,8 @@
 package protocol
 
 import (
+	"github.com/disqo/disqo/store/internal/jobstate"
 	"github.com/disqo/disqo/store/internal/queues"
-	"github.com/disqo/disqo/store/internal/table"
 	"github.com/disqo/disqo/store/jobid"
 	"github.com/disqo/disqo/store/model"
 	"github.com/disqo/disqo/store/unit"
@@ -107,7 +107,7 @@ func (s *Shard) purgeJobs(now unit.Millis, p *Purging, n int, fx *model.Effects)
 		return 0
 	}
 	matches := func(h jobid.Handle) bool {
-		if s.Table.Slot(h).State() == table.StateAcked || s.Queues.IsDetached(h) || s.Table.Added(h) > p.CreatedUntil {
+		if s.Table.Slot(h).State() == jobstate.Acked || s.Queues.IsDetached(h) || s.Table.Added(h) > p.CreatedUntil {
 			return false
 		}
 		if p.onlyOwn {

@@ -3,8 +3,8 @@ package protocol
 import (
 	"slices"
 
+	"github.com/disqo/disqo/store/internal/jobstate"
 	"github.com/disqo/disqo/store/internal/queues"
-	"github.com/disqo/disqo/store/internal/table"
 	"github.com/disqo/disqo/store/jobid"
 	"github.com/disqo/disqo/store/model"
 	"github.com/disqo/disqo/store/unit"
@@ -72,7 +72,7 @@ func (s *Shard) queuedAt(now unit.Millis, h jobid.Handle) unit.Millis {
 // endMove is called when a job has come to its queue from another node. It serves the queue, unless a purge or REPLACE has missed the job.
 func (s *Shard) endMove(now unit.Millis, id *jobid.ID, queuedAt unit.Millis, fx *model.Effects) {
 	h := s.Table.Handle(id)
-	if h == 0 || s.Table.Slot(h).State() != table.StateQueued || s.deleteIfDisplaced(now, h, fx) {
+	if h == 0 || s.Table.Slot(h).State() != jobstate.Queued || s.deleteIfDisplaced(now, h, fx) {
 		return
 	}
 	j := s.Table.Slot(h)

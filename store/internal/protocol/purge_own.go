@@ -1,7 +1,7 @@
 package protocol
 
 import (
-	"github.com/disqo/disqo/store/internal/table"
+	"github.com/disqo/disqo/store/internal/jobstate"
 	"github.com/disqo/disqo/store/jobid"
 	"github.com/disqo/disqo/store/model"
 	"github.com/disqo/disqo/store/unit"
@@ -24,5 +24,5 @@ func (s *Shard) answersFor(h jobid.Handle, which model.Classes) bool {
 	if s.isInherited(h) || !s.ownsInClass(h, which&model.Purgeable) { // the owner of an inherited job may answer after all
 		return false
 	}
-	return s.Table.Slot(h).State() != table.StateDead || s.Queues.CountsDead(h, s.Table.View().Responsive())
+	return s.Table.Slot(h).State() != jobstate.Dead || s.Queues.CountsDead(h, s.Table.View().Responsive())
 }

@@ -1,6 +1,7 @@
 package protocol
 
 import (
+	"github.com/disqo/disqo/store/internal/jobstate"
 	"github.com/disqo/disqo/store/internal/queues"
 	"github.com/disqo/disqo/store/internal/table"
 	"github.com/disqo/disqo/store/jobid"
@@ -56,14 +57,14 @@ func (s *Shard) inStateSince(now unit.Millis, h jobid.Handle) (since unit.Millis
 	j := s.Table.Slot(h)
 	a := s.Table.Attributes(h)
 	switch {
-	case j.State() == table.StateWaitRepl, j.State() == table.StateDelayed:
+	case j.State() == jobstate.WaitRepl, j.State() == jobstate.Delayed:
 		return 0, true
-	case j.State() == table.StateDead:
+	case j.State() == jobstate.Dead:
 		since = a.DiedAt()
 		return since, since != 0 && since <= now // another node's clock may be ahead
 	case j.Retry() == 0:
-		return 0, j.State() == table.StateQueued && !j.HasDelay() && !s.Table.Requeued(h)
-	case j.State() == table.StateQueued, j.State() == table.StateLeased:
+		return 0, j.State() == jobstate.Queued && !j.HasDelay() && !s.Table.Requeued(h)
+	case j.State() == jobstate.Queued, j.State() == jobstate.Leased:
 		since = j.Due() - j.RetryMillis()
 		return since, since <= now
 	}
@@ -118,7 +119,7 @@ func (s *Shard) hadState(now unit.Millis, h jobid.Handle, p *Purging) bool {
 	case p.hindsight == unsharedJobs:
 		p.spared = true
 		return false
-	case p.hindsight == linkedLiveJobs && s.Table.Slot(h).State() == table.StateDead:
+	case p.hindsight == linkedLiveJobs && s.Table.Slot(h).State() == jobstate.Dead:
 		return false
 	}
 	return others.In(v.Responsive())

@@ -1,6 +1,7 @@
 package protocol
 
 import (
+	"github.com/disqo/disqo/store/internal/jobstate"
 	"github.com/disqo/disqo/store/internal/table"
 	"github.com/disqo/disqo/store/jobid"
 	"github.com/disqo/disqo/store/model"
@@ -230,7 +231,7 @@ func (r *Repair) passesOver(h jobid.Handle, fx *model.Effects) bool {
 	j := s.Table.Slot(h)
 	c := s.Table.Copies(h)
 	switch {
-	case j.Retry() == 0, j.State() == table.StateAcked, s.Table.HandedOver(h), s.Queues.IsDetached(h):
+	case j.Retry() == 0, j.State() == jobstate.Acked, s.Table.HandedOver(h), s.Queues.IsDetached(h):
 		return true
 	case s.awaited(h): // its producer waits, so copies.go makes its copies; nodes that were away must confirm theirs again
 		if r.phase == repairAsking {

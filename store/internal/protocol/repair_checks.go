@@ -1,6 +1,7 @@
 package protocol
 
 import (
+	"github.com/disqo/disqo/store/internal/jobstate"
 	"github.com/disqo/disqo/store/internal/table"
 	"github.com/disqo/disqo/store/jobid"
 	"github.com/disqo/disqo/store/model"
@@ -50,9 +51,9 @@ func (s *Shard) hasNone(now unit.Millis, h jobid.Handle, node nodeset.Node, tooE
 	c := s.Table.Copies(h)
 	sentSeveral := c != nil && c.Tries() > 0 && s.Table.Pending(h).Has(node)
 	mayGetCopy := tooEarly || sentSeveral
-	if c == nil || s.Table.Slot(h).State() == table.StateAcked || !mayGetCopy {
+	if c == nil || s.Table.Slot(h).State() == jobstate.Acked || !mayGetCopy {
 		s.removeHolder(now, h, node, fx)
-		if s.Table.InUse(h) && s.Table.Slot(h).State() != table.StateAcked { // the others were told that this node would hold a copy
+		if s.Table.InUse(h) && s.Table.Slot(h).State() != jobstate.Acked { // the others were told that this node would hold a copy
 			s.sendDoubt(h, s.Table.Others(h), nodeset.Of(node), fx)
 		}
 		return
@@ -121,7 +122,7 @@ func (s *Shard) onDoubtCopies(now unit.Millis, from nodeset.Node, m *wire.DoubtC
 	switch h := s.Table.Handle(&m.ID); {
 	case h == 0:
 		s.onCheckCopy(now, from, &m.ID, fx)
-	case s.Table.Slot(h).State() == table.StateAcked:
+	case s.Table.Slot(h).State() == jobstate.Acked:
 		s.onHolders(now, from, &m.ID, m.Nodes, fx)
 	case m.Nodes.Empty():
 		s.Repair.checkSoon()
@@ -166,7 +167,7 @@ func (s *Shard) Forget(now unit.Millis, node nodeset.Node, cursor *model.Cursor,
 			continue
 		}
 		s.removeHolder(now, h, node, fx)
-		if s.Table.InUse(h) && s.Table.Slot(h).State() != table.StateAcked {
+		if s.Table.InUse(h) && s.Table.Slot(h).State() != jobstate.Acked {
 			s.askAll(h, s.Table.Others(h), fx)
 		}
 	}

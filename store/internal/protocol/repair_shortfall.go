@@ -1,6 +1,7 @@
 package protocol
 
 import (
+	"github.com/disqo/disqo/store/internal/jobstate"
 	"github.com/disqo/disqo/store/internal/table"
 	"github.com/disqo/disqo/store/jobid"
 	"github.com/disqo/disqo/store/model"
@@ -47,7 +48,7 @@ func (s *Shard) CountMissing(f *Shortfall, cursor *model.Cursor) {
 func (s *Shard) countsAsMissing(h jobid.Handle, nodes nodeset.Set, f *Shortfall) bool {
 	j := s.Table.Slot(h)
 	c := s.Table.Copies(h)
-	if j.Retry() == 0 || j.Repl() < 2 || j.State() == table.StateAcked || s.awaited(h) {
+	if j.Retry() == 0 || j.Repl() < 2 || j.State() == jobstate.Acked || s.awaited(h) {
 		return false
 	}
 	enough := func(holders nodeset.Set) bool {

@@ -1,6 +1,7 @@
 package protocol
 
 import (
+	"github.com/disqo/disqo/store/internal/jobstate"
 	"github.com/disqo/disqo/store/internal/table"
 	"github.com/disqo/disqo/store/jobid"
 	"github.com/disqo/disqo/store/model"
@@ -30,7 +31,7 @@ func (s *Shard) onSurplus(now unit.Millis, from nodeset.Node, m *wire.Surplus, f
 		return
 	}
 	j := s.Table.Slot(h)
-	if j.State() == table.StateAcked {
+	if j.State() == jobstate.Acked {
 		s.answerAcked(now, h, m.Holders.With(from), from, fx)
 		return
 	}
@@ -43,7 +44,7 @@ func (s *Shard) onSurplus(now unit.Millis, from nodeset.Node, m *wire.Surplus, f
 	case j.Retry() == 0 || others.Len() < int(j.Repl()) || c.Is(table.FlagsUnsettled):
 	case s.onlyHolds(h):
 		s.dropCopy(now, h, fx)
-	case j.State() != table.StateDead && m.Holders.Has(from): // the sender does not ask a second time
+	case j.State() != jobstate.Dead && m.Holders.Has(from): // the sender does not ask a second time
 		s.sendSurplus(h, nodeset.Of(from), s.Table.Holders(h).Without(from), fx)
 	}
 }
@@ -53,7 +54,7 @@ func (s *Shard) onSurplus(now unit.Millis, from nodeset.Node, m *wire.Surplus, f
 func (s *Shard) onlyHolds(h jobid.Handle) bool {
 	j := s.Table.Slot(h)
 	gathers := s.Table.View().Role.Leads() && s.leaderHolds(h) // it may be about to queue its copy
-	return j.IsActive() && s.Table.Class(h) == model.ClassActive && j.State() != table.StateLeased && !gathers
+	return j.IsActive() && s.Table.Class(h) == model.ClassActive && j.State() != jobstate.Leased && !gathers
 }
 
 // dropCopy forgets a job that other nodes hold, and tells them.

@@ -1,6 +1,7 @@
 package protocol
 
 import (
+	"github.com/disqo/disqo/store/internal/jobstate"
 	"github.com/disqo/disqo/store/internal/table"
 	"github.com/disqo/disqo/store/jobid"
 	"github.com/disqo/disqo/store/model"
@@ -50,7 +51,7 @@ func (s *Shard) settleJob(now unit.Millis, h jobid.Handle, trust model.Trust, fx
 		s.settleExpired(now, h, alone, fx, sum)
 		return
 	}
-	if alone && j.State() == table.StateAcked { // nobody needs to know
+	if alone && j.State() == jobstate.Acked { // nobody needs to know
 		s.Queues.ForgetJob(h)
 		return
 	}
@@ -63,7 +64,7 @@ func (s *Shard) settleJob(now unit.Millis, h jobid.Handle, trust model.Trust, fx
 		s.Queues.MarkDead(now, h)
 	case enqueue:
 		s.Queues.PutInQueue(now, h, j)
-		if logged.State() == table.StateQueued && alone { // it has waited all the time; see inStateSince
+		if logged.State() == jobstate.Queued && alone { // it has waited all the time; see inStateSince
 			s.Queues.Reschedule(h, func() { j.Backdate(logged.Due() - j.RetryMillis()) })
 		}
 		sum.Queued++
@@ -76,7 +77,7 @@ func (s *Shard) settleExpired(now unit.Millis, h jobid.Handle, alone bool, fx *m
 	keep := unit.Millis(s.Table.KeepOf(h)) * 1000
 	sum.Expired++
 	delivered := j.IsSpent()
-	unfinished := j.State() != table.StateAcked && !delivered
+	unfinished := j.State() != jobstate.Acked && !delivered
 	if unfinished && !s.diedOfExpiry(h) {
 		sum.Unfinished++
 	}
@@ -93,14 +94,14 @@ func (s *Shard) settleExpired(now unit.Millis, h jobid.Handle, alone bool, fx *m
 
 // settleState brings the state of a job up to date. It reports whether the job is to be queued, or is dead.
 func (s *Shard) settleState(now unit.Millis, h jobid.Handle, j *table.Slot, alone bool, trust model.Trust, fx *model.Effects, sum *model.Settled) (enqueue, dead bool) {
-	dueAtOnce := j.State() == table.StateWaitRepl && j.Due() == 0
-	deadOnce := j.State() == table.StateDead && j.Retry() == 0
-	queued := j.State() == table.StateQueued || dueAtOnce
-	lastHolder := j.State() == table.CopyQueued && alone
+	dueAtOnce := j.State() == jobstate.WaitRepl && j.Due() == 0
+	deadOnce := j.State() == jobstate.Dead && j.Retry() == 0
+	queued := j.State() == jobstate.Queued || dueAtOnce
+	lastHolder := j.State() == jobstate.CopyQueued && alone
 	switch {
 	case queued, deadOnce, lastHolder:
 		j.BecomeSetAside(j.Due())
-	case j.State() == table.StateWaitRepl:
+	case j.State() == jobstate.WaitRepl:
 		j.BecomeDelayed()
 	}
 	if c := s.Table.Copies(h); c != nil {
@@ -110,7 +111,7 @@ func (s *Shard) settleState(now unit.Millis, h jobid.Handle, j *table.Slot, alon
 	mayBeDelivered := delivered || !trust.Complete
 	queuedNowhereElse := alone || trust.QueueAll || j.Retry() == 0
 	switch {
-	case j.State().In(table.MovedStates):
+	case j.State().In(jobstate.AnyMoved):
 		s.Table.SettleMoved(h)
 	case j.IsActive() && j.Retry() == 0 && mayBeDelivered:
 		s.Table.BecomeSpent(h, j)
@@ -118,7 +119,7 @@ func (s *Shard) settleState(now unit.Millis, h jobid.Handle, j *table.Slot, alon
 			sum.Doubtful++
 			s.Table.JournalState(h, table.Awaited, fx)
 		}
-	case j.State() == table.StateDead, j.Returns() && table.IsDead(s.Table.Generation(h)):
+	case j.State() == jobstate.Dead, j.Returns() && table.IsDead(s.Table.Generation(h)):
 		return false, true
 	case !j.IsActive():
 	case alone && delivered && !queued && trust.Peers:
@@ -132,7 +133,7 @@ func (s *Shard) settleState(now unit.Millis, h jobid.Handle, j *table.Slot, alon
 // settleCopies prepares a job that other nodes hold too, or should.
 func (s *Shard) settleCopies(now unit.Millis, h jobid.Handle, j *table.Slot, c *table.Copies, alone, queued bool) {
 	switch {
-	case j.State() == table.StateAcked:
+	case j.State() == jobstate.Acked:
 		if c.Waits(table.WaitsWithheld) {
 			c.EndWait(table.WaitsWithheld)
 			s.Table.AddWithheld(j.ID())
@@ -150,7 +151,7 @@ func (s *Shard) settleCopies(now unit.Millis, h jobid.Handle, j *table.Slot, c *
 		s.Table.StartInforming(h, nodeset.Of(nodeset.Self))
 		s.Table.ScheduleInforming(h, now+rejoinTime/2+s.Table.Jitter())
 	}
-	if alone || j.Retry() == 0 || j.State() == table.StateDead {
+	if alone || j.Retry() == 0 || j.State() == jobstate.Dead {
 		return
 	}
 	s.Table.DoubtOwner(now, h, queued)

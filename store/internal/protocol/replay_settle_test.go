@@ -5,9 +5,9 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/disqo/disqo/store/internal/jobstate"
 	"github.com/disqo/disqo/store/internal/protocol"
 	"github.com/disqo/disqo/store/internal/storetest"
-	"github.com/disqo/disqo/store/internal/table"
 	"github.com/disqo/disqo/store/model"
 )
 
@@ -22,16 +22,16 @@ func TestRestartTellsLeasesFromBackOffs(t *testing.T) {
 		spec.Repl = copies
 		spec.Sync = 1
 		id := l.Add(spec)
-		requireLoaded := func(want table.JobState) {
+		requireLoaded := func(want jobstate.State) {
 			l.SaveRecords()
 			fresh, _ := l.Restart(model.Trust{Complete: true})
 			require.Equal(t, want, fresh.S.Table.Slot(fresh.S.Table.Handle(&id)).State(), "%d copies", copies)
 		}
 		for range 2 {
 			require.Len(t, l.Fetch("q", 1), 1)
-			requireLoaded(table.StateLeased)
+			requireLoaded(jobstate.Leased)
 			require.True(t, l.Nack(id, &protocol.Refusal{Delay: 5}))
-			requireLoaded(table.StateBackingOff)
+			requireLoaded(jobstate.BackingOff)
 			for range 20 {
 				l.Pass(1)
 			}

@@ -1,6 +1,7 @@
 package protocol
 
 import (
+	"github.com/disqo/disqo/store/internal/jobstate"
 	"github.com/disqo/disqo/store/internal/queues"
 	"github.com/disqo/disqo/store/internal/table"
 	"github.com/disqo/disqo/store/jobid"
@@ -89,7 +90,7 @@ func (s *Shard) init(now unit.Millis) {
 func (s *Shard) drop(now unit.Millis, h jobid.Handle, fx *model.Effects) {
 	s.notifyAdder(h, model.ErrRemoved, fx)
 	j := s.Table.Slot(h)
-	if j.State() == table.StateWaitRepl {
+	if j.State() == jobstate.WaitRepl {
 		s.withdraw(h, fx)
 		s.Table.FreeKey(j.ID(), fx)
 	}
@@ -100,7 +101,7 @@ func (s *Shard) drop(now unit.Millis, h jobid.Handle, fx *model.Effects) {
 		}
 	}
 	s.noteForgotten(now, j.ID())
-	if s.tombstones.hasAny(deniedCopy) && j.State() == table.StateAcked {
+	if s.tombstones.hasAny(deniedCopy) && j.State() == jobstate.Acked {
 		s.rememberEnd(j.ID())
 	}
 	if s.idWatcher != nil {

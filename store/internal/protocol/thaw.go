@@ -1,6 +1,7 @@
 package protocol
 
 import (
+	"github.com/disqo/disqo/store/internal/jobstate"
 	"github.com/disqo/disqo/store/internal/table"
 	"github.com/disqo/disqo/store/jobid"
 	"github.com/disqo/disqo/store/model"
@@ -37,11 +38,11 @@ func (s *Shard) Rejoins(now unit.Millis, name []byte) bool {
 func (s *Shard) thawJob(now unit.Millis, h jobid.Handle) {
 	j := s.Table.Slot(h)
 	c := s.Table.Copies(h)
-	deliverable := j.State() == table.StateQueued || j.IsActive()
+	deliverable := j.State() == jobstate.Queued || j.IsActive()
 	if j.Retry() == 0 || s.Table.Others(h).Empty() || !deliverable || s.Queues.IsDetached(h) {
 		return
 	}
-	queued := j.State() == table.StateQueued
+	queued := j.State() == jobstate.Queued
 	if queued {
 		s.Queues.TakeFromQueue(now, h, j)
 	}
@@ -52,7 +53,7 @@ func (s *Shard) thawJob(now unit.Millis, h jobid.Handle) {
 		if !c.IsDormant() && !c.AwaitsAdoption() {
 			c.SetAsked(table.AskedNobody)
 		}
-		if !c.IsDormant() && j.State() != table.StateLeased { // ExtendLease has the leases
+		if !c.IsDormant() && j.State() != jobstate.Leased { // ExtendLease has the leases
 			j.Prolong(now + table.StallGrace + table.AskOneBefore)
 		}
 	})

@@ -1,6 +1,7 @@
 package protocol
 
 import (
+	"github.com/disqo/disqo/store/internal/jobstate"
 	"github.com/disqo/disqo/store/internal/queues"
 	"github.com/disqo/disqo/store/internal/table"
 	"github.com/disqo/disqo/store/jobid"
@@ -60,7 +61,7 @@ func (s *Shard) timerFired(now unit.Millis, h jobid.Handle, fx *model.Effects) {
 	c := s.Table.Copies(h)
 	if c != nil && c.ActAt() != 0 && c.ActAt() <= now {
 		switch {
-		case j.State() == table.StateAcked:
+		case j.State() == jobstate.Acked:
 			s.collectInTurn(now, h, fx)
 		case c.Is(table.FlagSpreading):
 			s.retryCopies(now, h, fx)
@@ -76,7 +77,7 @@ func (s *Shard) timerFired(now unit.Millis, h jobid.Handle, fx *model.Effects) {
 	if s.Queues.ExtendLease(now, h, j) {
 		return
 	}
-	if j.State() == table.CopyDelayed {
+	if j.State() == jobstate.CopyDelayed {
 		s.endDelayOfCopy(now, h)
 		return
 	}

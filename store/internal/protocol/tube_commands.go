@@ -1,7 +1,7 @@
 package protocol
 
 import (
-	"github.com/disqo/disqo/store/internal/table"
+	"github.com/disqo/disqo/store/internal/jobstate"
 	"github.com/disqo/disqo/store/jobid"
 	"github.com/disqo/disqo/store/jobkind"
 	"github.com/disqo/disqo/store/model"
@@ -55,14 +55,14 @@ func (s *Shard) Lease(now unit.Millis, id *jobid.ID, how model.FetchOptions, fx 
 	postpone := fx.Postpone
 	unserved := fx.Unserved
 	fx.Postpone = true
-	if j.State() == table.StateDead {
+	if j.State() == jobstate.Dead {
 		s.putBack(now, h, fx)
 	} else {
 		s.enqueue(now, h, j, byFreeNack, fx)
 	}
 	fx.Postpone = postpone
 	fx.Unserved = unserved
-	if j.State() != table.StateQueued {
+	if j.State() != jobstate.Queued {
 		return nil
 	}
 	s.Queues.TakeJob(now, q, h)

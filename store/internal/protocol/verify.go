@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"slices"
 
+	"github.com/disqo/disqo/store/internal/jobstate"
 	"github.com/disqo/disqo/store/internal/table"
 	"github.com/disqo/disqo/store/nodeset"
 	"github.com/disqo/disqo/store/unit"
@@ -26,7 +27,7 @@ func (s *Shard) Verify(now unit.Millis) error {
 		j := s.Table.Slot(h)
 		c := s.Table.Copies(h)
 		switch {
-		case s.adders[h] != nil && (c == nil || j.State() == table.StateAcked):
+		case s.adders[h] != nil && (c == nil || j.State() == jobstate.Acked):
 			return s.Table.BadJob(h, "its adder waits, but it does not wait for copies")
 		case c != nil && c.Is(table.FlagSpreading) && c.ActAt() == 0 && !s.copiesMissing:
 			return s.Table.BadJob(h, "it needs more copies, but has no time for the next attempt")

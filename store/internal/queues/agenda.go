@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"math"
 
+	"github.com/disqo/disqo/store/internal/jobstate"
 	"github.com/disqo/disqo/store/internal/table"
 	"github.com/disqo/disqo/store/internal/tree"
 	"github.com/disqo/disqo/store/jobid"
@@ -61,7 +62,7 @@ func (s *Registry) DueTime(h jobid.Handle) unit.Millis {
 	c := s.table.Copies(h)
 	switch {
 	// The clock of a copy has a jitter, but all holders know when the DELAY began.
-	case j.State() == table.CopyDelayed, j.State() == table.StateDelayed && s.hasClockOfCopy(h):
+	case j.State() == jobstate.CopyDelayed, j.State() == jobstate.Delayed && s.hasClockOfCopy(h):
 		return s.table.EndOfDelay(j)
 	case !j.IsOwn() && c.Location() == table.LocationLeased:
 		return c.Until()

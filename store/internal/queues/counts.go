@@ -1,6 +1,7 @@
 package queues
 
 import (
+	"github.com/disqo/disqo/store/internal/jobstate"
 	"github.com/disqo/disqo/store/internal/table"
 	"github.com/disqo/disqo/store/jobid"
 	"github.com/disqo/disqo/store/model"
@@ -16,26 +17,26 @@ func (s *Registry) count(h jobid.Handle, j *table.Slot, n int) {
 		s.countHeldBack(j.Queue(), n)
 	}
 	switch j.State() {
-	case table.StateQueued:
+	case jobstate.Queued:
 		s.counts.Jobs[model.ClassQueued] += n
-	case table.StateDead:
+	case jobstate.Dead:
 		s.counts.Jobs[model.ClassDead] += n
 		s.deadBodies += int64(n) * int64(j.BodyLen())
 		s.countDead(h, n > 0)
-	case table.StateLeased, table.StateSpent:
+	case jobstate.Leased, jobstate.Spent:
 		q := s.queues[j.Queue()]
 		q.leased += int32(n)
 		if s.table.KindOf(h, j).IsPopped() {
 			q.list.popped += int32(n)
 		}
-	case table.StateDelayed, table.StateBackingOff:
+	case jobstate.Delayed, jobstate.BackingOff:
 		s.queues[j.Queue()].retrying += s.table.MarkRetrying(h, n > 0 && s.table.HasFailed(h))
 		fallthrough
-	case table.StateWaitRepl, table.StateAcked:
+	case jobstate.WaitRepl, jobstate.Acked:
 		k := j.State().Class()
 		s.counts.Jobs[k] += n
 		s.queues[j.Queue()].counts.Jobs[k] += n
-	case table.StateLocating:
+	case jobstate.Locating:
 		s.queues[j.Queue()].locating += int32(n)
 		fallthrough
 	default:

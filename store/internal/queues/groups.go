@@ -2,6 +2,7 @@ package queues
 
 import (
 	"github.com/disqo/disqo/store/internal/alarm"
+	"github.com/disqo/disqo/store/internal/jobstate"
 	"github.com/disqo/disqo/store/internal/line"
 	"github.com/disqo/disqo/store/internal/memory"
 	"github.com/disqo/disqo/store/internal/table"
@@ -135,7 +136,7 @@ func (s *Registry) updateStanding(h jobid.Handle) {
 	j := s.table.Slot(h)
 	st := s.table.StandingOf(h)
 	g := s.queues[j.Queue()].limiter
-	if j.State() == table.StateAcked || s.IsDetached(h) {
+	if j.State() == jobstate.Acked || s.IsDetached(h) {
 		g = nil
 	}
 	if st != 0 && s.limiters.groups[st>>groupShift].limiter != g {
@@ -171,14 +172,14 @@ func (s *Registry) DropStanding(h jobid.Handle) {
 
 // standingOf returns the flags that the state of a job calls for.
 func (s *Registry) standingOf(h jobid.Handle, j *table.Slot, r *model.Rules) (st table.Standing) {
-	if j.State() == table.StateQueued {
+	if j.State() == jobstate.Queued {
 		st = isQueued
 		if r.Groups.Fair {
 			st |= isInLine
 		}
 		return st
 	}
-	if j.State() == table.StateDead || j.IsSpent() {
+	if j.State() == jobstate.Dead || j.IsSpent() {
 		return 0
 	}
 	switch {
@@ -190,7 +191,7 @@ func (s *Registry) standingOf(h jobid.Handle, j *table.Slot, r *model.Rules) (st
 		if planted.Is(planted.LeakedSlot) {
 			st |= hasSlot
 		}
-	case j.State() == table.StateLeased, j.State() == table.CopyLeased && !planted.Is(planted.UnseenLease):
+	case j.State() == jobstate.Leased, j.State() == jobstate.CopyLeased && !planted.Is(planted.UnseenLease):
 		st = hasSlot
 	}
 	keepsPlace := st == hasSlot || !planted.Is(planted.Overtaking)

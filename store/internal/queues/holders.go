@@ -1,6 +1,7 @@
 package queues
 
 import (
+	"github.com/disqo/disqo/store/internal/jobstate"
 	"github.com/disqo/disqo/store/internal/table"
 	"github.com/disqo/disqo/store/jobid"
 	"github.com/disqo/disqo/store/model"
@@ -21,7 +22,7 @@ func (s *Registry) SetHolders(h jobid.Handle, to nodeset.Set) bool {
 	}
 	c := s.table.AddCopies(h)
 	pending = pending.And(to)
-	if c.Is(table.FlagSpreading) || s.table.Slot(h).State() == table.StateAcked {
+	if c.Is(table.FlagSpreading) || s.table.Slot(h).State() == jobstate.Acked {
 		pending = pending.Or(to.Minus(was))
 	}
 	s.setNodes(h, c, to, pending)

@@ -1,6 +1,7 @@
 package queues
 
 import (
+	"github.com/disqo/disqo/store/internal/jobstate"
 	"github.com/disqo/disqo/store/internal/table"
 	"github.com/disqo/disqo/store/jobid"
 	"github.com/disqo/disqo/store/model"
@@ -59,7 +60,7 @@ func (s *Registry) InsertJob(h jobid.Handle, j *table.Slot, q *Queue) {
 	if !q.list.unshared {
 		q.list.unshared = !s.UsedAsList(q) || !s.Follows(s.table.View().Leader) || !s.table.Holders(h).Has(s.table.View().Leader)
 	}
-	if j.State() != table.StateAcked {
+	if j.State() != jobstate.Acked {
 		q.bytes += int64(j.BodyLen())
 	}
 	s.schedule(h, j)
@@ -76,7 +77,7 @@ func (s *Registry) RemoveJob(h jobid.Handle, fx *model.Effects) {
 	if !s.table.IsLoading() {
 		s.removeFromOrder(h, j, q)
 	}
-	if j.State() != table.StateAcked {
+	if j.State() != jobstate.Acked {
 		q.bytes -= int64(j.BodyLen())
 	}
 	s.unschedule(h, j)
@@ -114,10 +115,10 @@ func (s *Registry) countServed(q *Queue, h jobid.Handle, n int32) {
 // removeFromOrder takes a job out of the order of its queue's queued or dead jobs.
 func (s *Registry) removeFromOrder(h jobid.Handle, j *table.Slot, q *Queue) {
 	switch j.State() {
-	case table.StateQueued:
+	case jobstate.Queued:
 		q.jobs.Delete(h)
 		s.noteChange(q, j)
-	case table.StateDead:
+	case jobstate.Dead:
 		q.dead.Delete(h)
 	}
 }
@@ -172,7 +173,7 @@ func (s *Registry) TakeFromQueue(now unit.Millis, h jobid.Handle, j *table.Slot)
 // MarkDead puts a job among the dead ones of its queue. Its generation must say that it is dead.
 func (s *Registry) MarkDead(now unit.Millis, h jobid.Handle) {
 	j := s.table.Slot(h)
-	if j.State() == table.StateQueued {
+	if j.State() == jobstate.Queued {
 		s.TakeFromQueue(now, h, j)
 	}
 	s.Reschedule(h, func() { s.table.BecomeDead(h) })
@@ -211,13 +212,13 @@ func (s *Registry) ToAcked(h jobid.Handle, j *table.Slot, successor jobid.ID, fx
 // SetBody replaces the body of a job that is not acknowledged. The caller must record the job.
 func (s *Registry) SetBody(h jobid.Handle, body []byte) {
 	j := s.table.Slot(h)
-	if jobs := s.queues[j.Queue()].jobs; j.State() == table.StateQueued && s.table.IsMember(h) { // its place depends on its body
+	if jobs := s.queues[j.Queue()].jobs; j.State() == jobstate.Queued && s.table.IsMember(h) { // its place depends on its body
 		jobs.Delete(h)
 		defer jobs.Load(h)
 	}
 	growth := s.table.ReplaceBody(h, body)
 	s.queues[j.Queue()].bytes += growth
-	if j.State() == table.StateDead {
+	if j.State() == jobstate.Dead {
 		s.deadBodies += growth
 	}
 	s.touched.touch(j.Queue())
@@ -229,12 +230,12 @@ func (s *Registry) SetPriority(h jobid.Handle, priority uint32, changes uint16) 
 	a := s.table.Attributes(h)
 	jobs := s.queues[j.Queue()].jobs
 	s.DropStanding(h)
-	if j.State() == table.StateQueued {
+	if j.State() == jobstate.Queued {
 		jobs.Delete(h)
 	}
 	a.Reprioritize(priority, changes)
 	s.updateStanding(h)
-	if j.State() == table.StateQueued {
+	if j.State() == jobstate.Queued {
 		jobs.Load(h)
 	}
 }
@@ -260,7 +261,7 @@ func (s *Registry) Dequeue(now unit.Millis, id *jobid.ID, fx *model.Effects) boo
 		return false
 	}
 	j := s.table.Slot(h)
-	if j.State() != table.StateQueued {
+	if j.State() != jobstate.Queued {
 		return false
 	}
 	next := model.NextPeriod(j.Due(), j.Retry(), now)
@@ -303,8 +304,8 @@ func (s *Registry) RenewLease(now unit.Millis, h jobid.Handle, j *table.Slot) bo
 	c := s.table.Copies(h)
 	until := max(j.Due(), now+j.RetryMillis())
 	mayBeTakenOver := c != nil && s.table.EndOfDelay(j) <= now && s.table.IsRejoining(now) // this node was away when the delay ended
-	stillDelayed := j.State() == table.StateDelayed && !mayBeTakenOver && !s.table.IsAdopted(h)
-	if j.State() == table.StateWaitRepl || stillDelayed {
+	stillDelayed := j.State() == jobstate.Delayed && !mayBeTakenOver && !s.table.IsAdopted(h)
+	if j.State() == jobstate.WaitRepl || stillDelayed {
 		s.Reschedule(h, func() { j.Prolong(until) })
 		return false
 	}
@@ -324,7 +325,7 @@ func (s *Registry) QueueInPlaceOfOwner(now unit.Millis, h jobid.Handle) {
 
 // Reorder runs a change like Reschedule, and gives a queued job the place that its new attributes call for. The state must stay.
 func (s *Registry) Reorder(h jobid.Handle, change func()) {
-	if j := s.table.Slot(h); j.State() == table.StateQueued {
+	if j := s.table.Slot(h); j.State() == jobstate.Queued {
 		jobs := s.queues[j.Queue()].jobs
 		jobs.Delete(h)
 		defer jobs.Load(h)

@@ -4,7 +4,7 @@ import (
 	"bytes"
 	"slices"
 
-	"github.com/disqo/disqo/store/internal/table"
+	"github.com/disqo/disqo/store/internal/jobstate"
 	"github.com/disqo/disqo/store/jobid"
 	"github.com/disqo/disqo/store/model"
 	"github.com/disqo/disqo/store/unit"
@@ -153,7 +153,7 @@ func (s *Registry) isStillQueued(p *Snapshot, h jobid.Handle) bool {
 	if !j.IsOwn() && s.JobQueue(j).name == p.queue && !s.IsDetached(h) {
 		p.disowned = true
 	}
-	return j.State() == table.StateQueued && s.JobQueue(j).name == p.queue && !s.IsDetached(h) && !s.locks.byName[p.queue][h]
+	return j.State() == jobstate.Queued && s.JobQueue(j).name == p.queue && !s.IsDetached(h) && !s.locks.byName[p.queue][h]
 }
 
 // EachQueued calls do with the jobs of a Snapshot that are still in their queue.

@@ -3,7 +3,7 @@ package queues
 import (
 	"slices"
 
-	"github.com/disqo/disqo/store/internal/table"
+	"github.com/disqo/disqo/store/internal/jobstate"
 	"github.com/disqo/disqo/store/jobid"
 	"github.com/disqo/disqo/store/model"
 	"github.com/disqo/disqo/store/unit"
@@ -68,9 +68,9 @@ func (s *Registry) DetachExpired(now unit.Millis, q *Queue, heardAll bool, fx *m
 }
 
 // judgeByPassedExpiry is called when a job has entered a list with such a time, from the state was.
-func (s *Registry) judgeByPassedExpiry(q *Queue, h jobid.Handle, was table.JobState) {
+func (s *Registry) judgeByPassedExpiry(q *Queue, h jobid.Handle, was jobstate.State) {
 	passed := q.list.expiry.passed
-	wasQueued := was == table.CopyQueued || was == table.StateLocating
+	wasQueued := was == jobstate.CopyQueued || was == jobstate.Locating
 	switch r := passed.removal; {
 	case s.table.Added(h)/1e6 > unit.Nanos(passed.cutoff):
 	case wasQueued && s.table.View().Gathering && !r.IsDone() && !r.Expired.Renewed:

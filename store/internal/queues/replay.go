@@ -1,6 +1,7 @@
 package queues
 
 import (
+	"github.com/disqo/disqo/store/internal/jobstate"
 	"github.com/disqo/disqo/store/internal/table"
 	"github.com/disqo/disqo/store/jobid"
 	"github.com/disqo/disqo/store/jobkind"
@@ -91,9 +92,9 @@ func (s *Registry) ToNodeTime(h jobid.Handle) {
 
 // RecountBody is called before the replay gives a job a state. The bodies of acknowledged jobs do not count for quotas.
 func (s *Registry) RecountBody(j *table.Slot, state model.State) {
-	if q := s.queues[j.Queue()]; j.State() == table.StateAcked && state != model.Acked {
+	if q := s.queues[j.Queue()]; j.State() == jobstate.Acked && state != model.Acked {
 		q.bytes += int64(j.BodyLen())
-	} else if j.State() != table.StateAcked && state == model.Acked {
+	} else if j.State() != jobstate.Acked && state == model.Acked {
 		q.bytes -= int64(j.BodyLen())
 	}
 }

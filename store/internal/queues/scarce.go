@@ -3,6 +3,7 @@ package queues
 import (
 	"iter"
 
+	"github.com/disqo/disqo/store/internal/jobstate"
 	"github.com/disqo/disqo/store/internal/table"
 	"github.com/disqo/disqo/store/jobid"
 	"github.com/disqo/disqo/store/model"
@@ -56,7 +57,7 @@ func (s *Registry) stopCounting(h jobid.Handle, j *table.Slot) {
 func (s *Registry) countCopies(h jobid.Handle, j *table.Slot, c *table.Copies, expected int) {
 	var existing int
 	switch {
-	case j.State() == table.StateAcked:
+	case j.State() == jobstate.Acked:
 	case j.Retry() == 0, c == nil:
 		existing = 1
 	case planted.Is(planted.WantedCopies):

@@ -6,6 +6,7 @@ import (
 	"sort"
 
 	"github.com/disqo/disqo/store/finished"
+	"github.com/disqo/disqo/store/internal/jobstate"
 	"github.com/disqo/disqo/store/internal/table"
 	"github.com/disqo/disqo/store/jobid"
 	"github.com/disqo/disqo/store/model"
@@ -193,7 +194,7 @@ func (s *Registry) sieveOf(f *model.Filter, r model.Sums) sieve {
 }
 
 // passes takes the parts of a slot, so that it is small enough to be inlined.
-func (v *sieve) passes(st table.JobState, queue uint32, id *jobid.ID) bool {
+func (v *sieve) passes(st jobstate.State, queue uint32, id *jobid.ID) bool {
 	return v.states.Has(st.Shown()) && (v.anyQueue || queue == v.queue) && v.sums.Has(id)
 }
 

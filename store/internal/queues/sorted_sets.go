@@ -4,9 +4,9 @@ import (
 	"bytes"
 	"hash/crc32"
 
+	"github.com/disqo/disqo/store/internal/jobstate"
 	"github.com/disqo/disqo/store/internal/memory"
 	"github.com/disqo/disqo/store/internal/ranked"
-	"github.com/disqo/disqo/store/internal/table"
 	"github.com/disqo/disqo/store/jobid"
 	"github.com/disqo/disqo/store/model"
 )
@@ -247,7 +247,7 @@ func (s *Registry) expectRemovals(q *Queue, handles []jobid.Handle) {
 		}
 	}
 	for _, h := range jobs {
-		if j := s.table.Slot(h); j.State() == table.StateQueued {
+		if j := s.table.Slot(h); j.State() == jobstate.Queued {
 			s.table.ExpectStop(j)
 			q.jobs.set.byMember.Expect(q.jobs.set.memberEntry(h).Key)
 		}
@@ -350,7 +350,7 @@ func (s *Registry) HasSuperseded() bool { return len(s.superseded) > 0 }
 func (s *Registry) TakeSuperseded() (h, later jobid.Handle) {
 	h = s.superseded[len(s.superseded)-1]
 	s.superseded = s.superseded[:len(s.superseded)-1]
-	if !s.table.InUse(h) || s.table.Slot(h).State() != table.StateQueued || !s.table.IsMember(h) || s.IsDetached(h) {
+	if !s.table.InUse(h) || s.table.Slot(h).State() != jobstate.Queued || !s.table.IsMember(h) || s.IsDetached(h) {
 		return 0, 0
 	}
 	set := s.queues[s.table.Slot(h).Queue()].jobs.set

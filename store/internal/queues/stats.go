@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"math"
 
+	"github.com/disqo/disqo/store/internal/jobstate"
 	"github.com/disqo/disqo/store/internal/line"
 	"github.com/disqo/disqo/store/internal/table"
 	"github.com/disqo/disqo/store/jobid"
@@ -35,9 +36,9 @@ func (s *Registry) countStandby(h jobid.Handle, j *table.Slot, c *table.Copies, 
 // InheritedClass returns the class that an ownerless job had at the node that is gone.
 func InheritedClass(j *table.Slot) model.Class {
 	switch j.State() {
-	case table.CopyLeased:
+	case jobstate.CopyLeased:
 		return model.ClassActive
-	case table.CopyDelayed, table.CopyBackingOff:
+	case jobstate.CopyDelayed, jobstate.CopyBackingOff:
 		return model.ClassDelayed
 	}
 	return model.ClassQueued
@@ -96,7 +97,7 @@ func (s *Registry) CountDeadWith(others nodeset.Set, cursor *model.Cursor) {
 
 // recountDead is called when another holder may have to count a job.
 func (s *Registry) recountDead(h jobid.Handle) {
-	if s.table.Slot(h).State() == table.StateDead {
+	if s.table.Slot(h).State() == jobstate.Dead {
 		s.countDead(h, jobIsDead)
 	}
 }

@@ -3,7 +3,7 @@ package queues
 import (
 	"cmp"
 
-	"github.com/disqo/disqo/store/internal/table"
+	"github.com/disqo/disqo/store/internal/jobstate"
 	"github.com/disqo/disqo/store/jobid"
 	"github.com/disqo/disqo/store/model"
 	"github.com/disqo/disqo/store/nodeset"
@@ -127,7 +127,7 @@ func (s *Registry) StepsConfirmed(now unit.Millis) bool {
 
 // unconfirmedBy returns the connected holders that were told of the end of a job, and have not answered.
 func (s *Registry) unconfirmedBy(id *jobid.ID) nodeset.Set {
-	if id.IsZero() || !s.table.Is(id, table.StateAcked) {
+	if id.IsZero() || !s.table.Is(id, jobstate.Acked) {
 		return nodeset.Set{}
 	}
 	if _, moved := s.table.Successor(id); !moved && s.table.IsWithheld(id) {

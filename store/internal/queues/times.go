@@ -3,6 +3,7 @@ package queues
 import (
 	"unsafe"
 
+	"github.com/disqo/disqo/store/internal/jobstate"
 	"github.com/disqo/disqo/store/internal/table"
 	"github.com/disqo/disqo/store/jobid"
 	"github.com/disqo/disqo/store/model"
@@ -53,7 +54,7 @@ func (s *Registry) EndRun(now unit.Millis, h jobid.Handle, j *table.Slot, outcom
 	q := s.queues[j.Queue()]
 	s.CountEvent(q, outcome)
 	popped := s.table.KindOf(h, j).IsPopped() && s.table.History(h) == nil
-	if q.times != nil && !popped && j.State() == table.StateLeased {
+	if q.times != nil && !popped && j.State() == jobstate.Leased {
 		q.times.Running.Add(s.table.DeliveredAt(h, j), now)
 	}
 }

@@ -3,6 +3,7 @@ package queues
 import (
 	"cmp"
 
+	"github.com/disqo/disqo/store/internal/jobstate"
 	"github.com/disqo/disqo/store/internal/memory"
 	"github.com/disqo/disqo/store/internal/table"
 	"github.com/disqo/disqo/store/jobid"
@@ -128,7 +129,7 @@ func (s *Registry) recountJob(h jobid.Handle, sum *recount) {
 	c := s.table.Copies(h)
 	sum.refs[j.Queue()]++
 	class := s.table.Class(h)
-	if s.IsDetached(h) && j.State() == table.StateQueued {
+	if s.IsDetached(h) && j.State() == jobstate.Queued {
 		class = model.ClassAcked
 	}
 	if class != model.ClassAcked {
@@ -143,7 +144,7 @@ func (s *Registry) recountJob(h jobid.Handle, sum *recount) {
 	if copies := s.table.Counted(h).Copies; copies >= 1 && copies <= model.ScarceCopies {
 		sum.scarce[j.Queue()][copies-1]++
 	}
-	if j.State() == table.StateLocating {
+	if j.State() == jobstate.Locating {
 		sum.locating[j.Queue()]++
 	}
 	sum.classes[j.Queue()][class]++

@@ -1,6 +1,7 @@
 package queues
 
 import (
+	"github.com/disqo/disqo/store/internal/jobstate"
 	"github.com/disqo/disqo/store/internal/table"
 	"github.com/disqo/disqo/store/jobid"
 	"github.com/disqo/disqo/store/model"
@@ -57,7 +58,7 @@ func (s *Registry) verifyStanding(h jobid.Handle, sums []groupSums) error {
 	st := s.table.StandingOf(h)
 	g := s.queues[j.Queue()].limiter
 	if st == 0 {
-		if g != nil && !g.building && j.State() != table.StateAcked && !s.IsDetached(h) {
+		if g != nil && !g.building && j.State() != jobstate.Acked && !s.IsDetached(h) {
 			return s.table.BadJob(h, "its queue has a limiter, but it has no group")
 		}
 		return nil

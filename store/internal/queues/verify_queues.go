@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/disqo/disqo/store/internal/jobstate"
 	"github.com/disqo/disqo/store/internal/table"
 	"github.com/disqo/disqo/store/model"
 	"github.com/disqo/disqo/store/record"
@@ -128,7 +129,7 @@ func (s *Registry) verifyOrders(q *Queue, classes [model.NumJobClasses]int) erro
 	listed := 0
 	gone := 0
 	if q.live {
-		isQueuedHere := func(j *table.Slot) bool { return j.State() == table.StateQueued && j.Queue() == q.num }
+		isQueuedHere := func(j *table.Slot) bool { return j.State() == jobstate.Queued && j.Queue() == q.num }
 		if err := s.table.VerifyOrder(q.jobs.scanLines, s.beforeByPriority, isQueuedHere); err != nil {
 			return err
 		}
@@ -138,7 +139,7 @@ func (s *Registry) verifyOrders(q *Queue, classes [model.NumJobClasses]int) erro
 		listed = q.jobs.Len()
 	}
 	if q.dead != nil {
-		if err := s.table.VerifyOrder(q.dead.Scan, s.table.Before, func(j *table.Slot) bool { return j.State() == table.StateDead && j.Queue() == q.num }); err != nil {
+		if err := s.table.VerifyOrder(q.dead.Scan, s.table.Before, func(j *table.Slot) bool { return j.State() == jobstate.Dead && j.Queue() == q.num }); err != nil {
 			return err
 		}
 		gone = q.dead.Len()

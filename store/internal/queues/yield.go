@@ -1,7 +1,7 @@
 package queues
 
 import (
-	"github.com/disqo/disqo/store/internal/table"
+	"github.com/disqo/disqo/store/internal/jobstate"
 	"github.com/disqo/disqo/store/jobid"
 	"github.com/disqo/disqo/store/model"
 	"github.com/disqo/disqo/store/record"
@@ -75,12 +75,12 @@ func (s *Registry) mergeYield(h jobid.Handle, y wire.Yield, fx *model.Effects) {
 	j := s.table.Slot(h)
 	q := s.queues[j.Queue()]
 	s.leaveLine(h)
-	if j.State() == table.StateQueued {
+	if j.State() == jobstate.Queued {
 		q.jobs.Delete(h)
 	}
 	s.table.SetYield(h, y)
 	s.updateStanding(h)
-	if j.State() == table.StateQueued {
+	if j.State() == jobstate.Queued {
 		q.jobs.Load(h)
 		s.noteChange(q, j)
 		s.touched.touch(q.num)

@@ -6,6 +6,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/disqo/disqo/store/internal/jobstate"
 	"github.com/disqo/disqo/store/internal/protocol"
 	"github.com/disqo/disqo/store/internal/table"
 	"github.com/disqo/disqo/store/jobid"
@@ -16,16 +17,16 @@ import (
 )
 
 // RequireOneOwner checks that one running node owns a job, in a state, and returns that node.
-func (m *Mesh) RequireOneOwner(t *testing.T, id jobid.ID, state table.JobState) (owner int) {
+func (m *Mesh) RequireOneOwner(t *testing.T, id jobid.ID, state jobstate.State) (owner int) {
 	t.Helper()
-	var states []table.JobState
+	var states []jobstate.State
 	for i, n := range m.Nodes {
 		if j := n.S.Table.Slot(n.S.Table.Handle(&id)); n.Alive && j.IsOwn() {
 			owner = i
 			states = append(states, j.State())
 		}
 	}
-	require.Equal(t, []table.JobState{state}, states)
+	require.Equal(t, []jobstate.State{state}, states)
 	return owner
 }
 

@@ -1,6 +1,7 @@
 package table
 
 import (
+	"github.com/disqo/disqo/store/internal/jobstate"
 	"github.com/disqo/disqo/store/jobid"
 	"github.com/disqo/disqo/store/model"
 	"github.com/disqo/disqo/store/record"
@@ -12,7 +13,7 @@ func (s *Table) RecordFlags(h jobid.Handle) byte {
 	j := s.Slot(h)
 	c := s.Copies(h)
 	b := j.flags & flagDelivered
-	if j.state != StateWaitRepl && j.state != StateDelayed {
+	if j.state != jobstate.WaitRepl && j.state != jobstate.Delayed {
 		b |= record.QueuedOnce
 	}
 	if c == nil {
@@ -29,20 +30,20 @@ func (s *Table) RecordFlags(h jobid.Handle) byte {
 	if c.flags&FlagSpreading != 0 {
 		b |= record.Spreading
 	}
-	if j.state == StateAcked && c.flags&FlagDeleted == 0 {
+	if j.state == jobstate.Acked && c.flags&FlagDeleted == 0 {
 		b |= record.Done
 	}
-	if j.state == StateAcked && s.IsWithheld(&j.id) {
+	if j.state == jobstate.Acked && s.IsWithheld(&j.id) {
 		b |= record.Withheld
 	}
 	return b
 }
 
 // recordedState is the reverse of RecordFlags. shared says that the job has copies, and BacksOff what its attributes say. A record does not
-// tell the states in standbyStates apart unless the job is leased; Settle does.
-func recordedState(shown model.State, flags byte, atMostOnce, shared, backsOff bool) JobState {
+// tell the states in jobstate.AnyStandby apart unless the job is leased; Settle does.
+func recordedState(shown model.State, flags byte, atMostOnce, shared, backsOff bool) jobstate.State {
 	if shown != model.Active {
-		return [...]JobState{model.WaitRepl: StateWaitRepl, model.Queued: StateQueued, model.Acked: StateAcked, model.Dead: StateDead}[shown]
+		return [...]jobstate.State{model.WaitRepl: jobstate.WaitRepl, model.Queued: jobstate.Queued, model.Acked: jobstate.Acked, model.Dead: jobstate.Dead}[shown]
 	}
 	delivered := flags&record.Delivered != 0
 	here := delivered || backsOff
@@ -55,26 +56,26 @@ func recordedState(shown model.State, flags byte, atMostOnce, shared, backsOff b
 	}
 	switch {
 	case moved && elsewhere:
-		return CopySpent
+		return jobstate.CopySpent
 	case moved:
-		return CopyInTransit
+		return jobstate.CopyInTransit
 	case atMostOnce && delivered:
-		return StateSpent
+		return jobstate.Spent
 	case here && backsOff:
-		return StateBackingOff
+		return jobstate.BackingOff
 	case flags&record.QueuedOnce == 0:
-		return StateDelayed
+		return jobstate.Delayed
 	case atMostOnce:
 	case here:
-		return StateLeased
+		return jobstate.Leased
 	case elsewhere && backsOff:
-		return CopyBackingOff
+		return jobstate.CopyBackingOff
 	case elsewhere:
-		return CopyLeased
+		return jobstate.CopyLeased
 	case shared:
-		return CopyQueued
+		return jobstate.CopyQueued
 	}
-	return StateSetAside
+	return jobstate.SetAside
 }
 
 // Attach starts recording: changes go to segment, or a later one, of an AOF that begins with the segment since. Both are

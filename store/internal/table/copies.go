@@ -3,6 +3,7 @@ package table
 import (
 	"math/bits"
 
+	"github.com/disqo/disqo/store/internal/jobstate"
 	"github.com/disqo/disqo/store/jobid"
 	"github.com/disqo/disqo/store/nodeset"
 	"github.com/disqo/disqo/store/unit"
@@ -139,7 +140,7 @@ func (s *Table) AddCopies(h jobid.Handle) *Copies {
 	*c = Copies{flags: flagPresent, holders: 1 << nodeset.Self, asked: AskNever}
 	j := s.Slot(h)
 	switch {
-	case j.state == StateQueued:
+	case j.state == jobstate.Queued:
 		c.location = LocationQueued
 	case j.MayBeLeased() && j.IsOwn():
 		c.location = LocationLeased

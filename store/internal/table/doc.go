@@ -5,7 +5,7 @@
 //
 // [Table.Handle] finds the [jobid.Handle] of a job: a number that is valid until the job is removed, and is then reused. It leads to three parts:
 //
-//   - Every job has a [Slot], with its id, its [JobState] and its times.
+//   - Every job has a [Slot], with its id, its [jobstate.State] and its times.
 //   - A job that other nodes hold has [Copies]: where it is, and what this node is doing about its holders.
 //   - A job with a priority, tries, a group or the like has [Attributes].
 //

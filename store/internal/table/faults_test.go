@@ -10,6 +10,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/disqo/disqo/store/internal/arena"
+	"github.com/disqo/disqo/store/internal/jobstate"
 	"github.com/disqo/disqo/store/jobid"
 	"github.com/disqo/disqo/store/nodeset"
 	"github.com/disqo/disqo/store/unit"
@@ -36,13 +37,13 @@ func findJob(r *Target, is func(j *Slot, c *Copies) bool) (jobid.Handle, *Slot, 
 	return 0, nil, nil
 }
 
-func findInState(r *Target, state JobState) (jobid.Handle, *Slot, *Copies) {
+func findInState(r *Target, state jobstate.State) (jobid.Handle, *Slot, *Copies) {
 	return findJob(r, func(j *Slot, _ *Copies) bool { return j.state == state })
 }
 
 // Faults returns ways to damage a table, by what Verify must say about them.
 func Faults() (counts, jobs map[string]func(r *Target)) {
-	again := func(j *Slot, _ *Copies) bool { return j.state == StateQueued && j.retry > 0 }
+	again := func(j *Slot, _ *Copies) bool { return j.state == jobstate.Queued && j.retry > 0 }
 	leased := func(j *Slot, c *Copies) bool { return j.IsActive() && j.retry > 0 && c == nil }
 	shared := func(j *Slot, c *Copies) bool { return j.IsActive() && j.retry > 0 && c != nil }
 	has := func(flag Flags) func(*Slot, *Copies) bool {
@@ -52,7 +53,7 @@ func Faults() (counts, jobs map[string]func(r *Target)) {
 		`bytes accounted, `:          func(r *Target) { r.S.used = 1 },
 		`-5 live bytes in segment 1`: func(r *Target) { r.S.liveBytes.bytes[0] = -5 },
 		`in the index`: func(r *Target) {
-			h, _, _ := findInState(r, StateQueued)
+			h, _, _ := findInState(r, jobstate.Queued)
 			r.S.index.Remove(&r.S.Slot(h).id)
 		},
 	}
@@ -62,29 +63,29 @@ func Faults() (counts, jobs map[string]func(r *Target)) {
 		`keys and finished jobs use`:  func(r *Target) { r.S.byQueue.finished.add("q", 1) },
 		`bytes are live in segment 1`: func(r *Target) { r.S.liveBytes.bytes[0]++ },
 		`are live in segment 1, none`: func(r *Target) { r.S.liveBytes = tally{} },
-		`is not in the index`:         func(r *Target) { _, j, _ := findInState(r, StateQueued); j.id.Random()[5]++ },
+		`is not in the index`:         func(r *Target) { _, j, _ := findInState(r, jobstate.Queued); j.id.Random()[5]++ },
 		`out of order`: func(r *Target) {
-			h, _, _ := findInState(r, StateQueued)
+			h, _, _ := findInState(r, jobstate.Queued)
 			r.S.Slot(h).ctime = 1 << 62
 		},
 		`jobs are evictable`: func(r *Target) { r.S.evictable.PopMin() },
 		`its TTL was over`: func(r *Target) {
-			h, j, _ := findInState(r, StateQueued)
+			h, j, _ := findInState(r, jobstate.Queued)
 			r.S.wheel.stop(r.S.Slot(h))
 			j.etime = r.Now - 1
 			r.S.wheel.start(h, r.S.Slot(h))
 		},
-		`it has no timer`: func(r *Target) { h, _, _ := findInState(r, StateQueued); r.S.wheel.stop(r.S.Slot(h)) },
-		`its deadline is`: func(r *Target) { _, j, _ := findInState(r, StateQueued); j.etime = r.Now + 1 },
+		`it has no timer`: func(r *Target) { h, _, _ := findInState(r, jobstate.Queued); r.S.wheel.stop(r.S.Slot(h)) },
+		`its deadline is`: func(r *Target) { _, j, _ := findInState(r, jobstate.Queued); j.etime = r.Now + 1 },
 		`was due at`: func(r *Target) {
-			h, j, _ := findInState(r, StateQueued)
+			h, j, _ := findInState(r, jobstate.Queued)
 			w := &r.S.wheel
 			w.stop(w.slots.Slot(h))
 			now := int(w.cur>>(5*wheelBits)) & wheelMask
 			w.set[5] |= 1 << now
 			w.push(5<<wheelBits|now, h, j)
 		},
-		`has no job, or is there twice`: func(r *Target) { h, j, _ := findInState(r, StateQueued); j.next = h },
+		`has no job, or is there twice`: func(r *Target) { h, j, _ := findInState(r, jobstate.Queued); j.next = h },
 		`but the bitmap says`:           func(r *Target) { r.S.wheel.set[3] = ^r.S.wheel.set[3] },
 		`its wide sets are missing`:     func(r *Target) { h, _, _ := findJob(r, has(flagWide)); delete(r.S.wide, h) },
 		`its wide sets are not sorted`: func(r *Target) {
@@ -95,9 +96,9 @@ func Faults() (counts, jobs map[string]func(r *Target)) {
 			_, _, c := findJob(r, func(_ *Slot, c *Copies) bool { return c != nil && c.flags == flagPresent })
 			c.holders &^= 1
 		},
-		`its body is missing`: func(r *Target) { _, j, _ := findInState(r, StateQueued); j.body += 1 << 20 },
+		`its body is missing`: func(r *Target) { _, j, _ := findInState(r, jobstate.Queued); j.body += 1 << 20 },
 		`or belongs to another job`: func(r *Target) {
-			_, a, _ := findInState(r, StateQueued)
+			_, a, _ := findInState(r, jobstate.Queued)
 			_, b, _ := findJob(r, func(j *Slot, _ *Copies) bool {
 				return j != a && j.bodyLen == a.bodyLen && j.flags&flagDelay == 0
 			})
@@ -108,7 +109,7 @@ func Faults() (counts, jobs map[string]func(r *Target)) {
 		`slab 0: the list of free slots`: func(r *Target) { r.S.slots.slabs[0].free = 1 },
 		`slab 0: slot`:                   func(r *Target) { h, j, _ := findJob(r, leased); r.S.wheel.stop(r.S.Slot(h)); *j = Slot{} },
 		`slots are live,`:                func(r *Target) { r.S.slots.partial = append(r.S.slots.partial, 0) },
-		`has no state or no queue`:       func(r *Target) { _, j, _ := findInState(r, StateQueued); j.queue = 99 },
+		`has no state or no queue`:       func(r *Target) { _, j, _ := findInState(r, jobstate.Queued); j.queue = 99 },
 		`or its RETRY`: func(r *Target) {
 			_, j, _ := findJob(r, again)
 			j.retry = 0
@@ -117,50 +118,50 @@ func Faults() (counts, jobs map[string]func(r *Target)) {
 		`will never be queued again`: func(r *Target) { _, j, _ := findJob(r, leased); j.qtime = 0 },
 		`may be evicted, but also delivered`: func(r *Target) {
 			h, j, _ := findJob(r, leased)
-			j.state = StateSpent
+			j.state = jobstate.Spent
 			r.S.evictable.Load(h)
 		},
 		`cannot be evicted`: func(r *Target) {
 			h, _ := r.S.evictable.PopMin()
-			r.Reschedule(h, func() { r.S.Slot(h).state = StateSetAside })
+			r.Reschedule(h, func() { r.S.Slot(h).state = jobstate.SetAside })
 		},
 		`but its other fields deny it`: func(r *Target) { _, j, _ := findJob(r, again); j.qtime = 0 },
 		`may be delivered only once`: func(r *Target) {
-			_, j, _ := findJob(r, func(j *Slot, _ *Copies) bool { return j.state == StateQueued && j.retry == 0 })
+			_, j, _ := findJob(r, func(j *Slot, _ *Copies) bool { return j.state == jobstate.Queued && j.retry == 0 })
 			j.flags |= flagDelivered
 		},
 		`needs other holders`: func(r *Target) {
 			h, j, _ := findJob(r, leased)
 			r.Reschedule(h, func() {
-				j.state = StateWaitRepl
+				j.state = jobstate.WaitRepl
 				j.qtime = 0
 			})
 		},
 		`but has a body`: func(r *Target) {
-			h, j, _ := findInState(r, StateAcked)
+			h, j, _ := findInState(r, jobstate.Acked)
 			j.bodyLen = 4
 			j.body, _ = r.S.arena.Alloc(4)
 			r.S.charge(j, int64(arena.ChunkSize(4)))
 			r.S.liveBytes.add(r.S.recordedIn(h), 4)
 		},
-		`flags of a live job`:     func(r *Target) { _, _, c := findInState(r, StateAcked); c.flags |= FlagDraining },
-		`acknowledged everywhere`: func(r *Target) { _, _, c := findInState(r, StateAcked); c.pending = 0 },
+		`flags of a live job`:     func(r *Target) { _, _, c := findInState(r, jobstate.Acked); c.flags |= FlagDraining },
+		`acknowledged everywhere`: func(r *Target) { _, _, c := findInState(r, jobstate.Acked); c.pending = 0 },
 		`this node makes none`: func(r *Target) {
-			_, _, c := findInState(r, StateWaitRepl)
+			_, _, c := findInState(r, jobstate.WaitRepl)
 			c.flags &^= FlagSpreading
 		},
-		`waits for copies that it has`: func(r *Target) { _, _, c := findInState(r, StateWaitRepl); c.sync = 0 },
+		`waits for copies that it has`: func(r *Target) { _, _, c := findInState(r, jobstate.WaitRepl); c.sync = 0 },
 		`has no time for the next attempt`: func(r *Target) {
 			_, _, c := findJob(r, func(j *Slot, c *Copies) bool {
-				return c != nil && j.state == StateQueued && c.flags&FlagSpreading != 0
+				return c != nil && j.state == jobstate.Queued && c.flags&FlagSpreading != 0
 			})
 			c.actAt = 0
 		},
-		`no deadline for the answer`: func(r *Target) { _, _, c := findInState(r, CopyInTransit); c.actAt = 0 },
+		`no deadline for the answer`: func(r *Target) { _, _, c := findInState(r, jobstate.CopyInTransit); c.actAt = 0 },
 		`announced something else`: func(r *Target) {
 			h, j, c := findJob(r, shared)
 			r.Reschedule(h, func() {
-				j.state = StateLeased
+				j.state = jobstate.Leased
 				c.location = LocationQueued
 			})
 		},

@@ -2,6 +2,7 @@ package table
 
 import (
 	"github.com/disqo/disqo/store/finished"
+	"github.com/disqo/disqo/store/internal/jobstate"
 	"github.com/disqo/disqo/store/jobid"
 	"github.com/disqo/disqo/store/nodeset"
 	"github.com/disqo/disqo/store/unique"
@@ -19,7 +20,7 @@ import (
 // WantedRepl returns the number of copies that a job should have: the default, if the job follows that and it has grown.
 func (s *Table) WantedRepl(h jobid.Handle) uint16 {
 	j := s.Slot(h)
-	if s.limits.DefaultCopies == nil || !s.hasDefaultRepl(h) || j.Retry() == 0 || j.State() == StateAcked {
+	if s.limits.DefaultCopies == nil || !s.hasDefaultRepl(h) || j.Retry() == 0 || j.State() == jobstate.Acked {
 		return j.Repl()
 	}
 	return max(j.Repl(), uint16(s.limits.DefaultCopies()))

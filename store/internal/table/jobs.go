@@ -4,6 +4,7 @@ import (
 	"encoding/binary"
 
 	"github.com/disqo/disqo/store/internal/arena"
+	"github.com/disqo/disqo/store/internal/jobstate"
 	"github.com/disqo/disqo/store/jobid"
 	"github.com/disqo/disqo/store/model"
 	"github.com/disqo/disqo/store/nodeset"
@@ -13,7 +14,7 @@ import (
 
 // A job gets its slot from NewJob, NewCopy or NewFromRecord. Register makes it known, and Unregister frees all that it has.
 
-// NewJob gives a slot to the job of a producer. The job begins in StateDelayed.
+// NewJob gives a slot to the job of a producer. The job begins in jobstate.Delayed.
 func (s *Table) NewJob(now unit.Millis, queue uint32, spec *model.Spec) (jobid.Handle, *Slot) {
 	h, j := s.alloc()
 	*j = Slot{
@@ -32,13 +33,13 @@ func (s *Table) NewJob(now unit.Millis, queue uint32, spec *model.Spec) (jobid.H
 		due = now + unit.Millis(spec.Delay)*1000
 		j.flags |= flagDelay
 	}
-	j.begin(StateDelayed, due)
+	j.begin(jobstate.Delayed, due)
 	s.keepBody(j, spec.Delay, spec.Body)
 	return h, j
 }
 
 // NewCopy gives a slot to a job that another node has sent, and sets its retry clock.
-func (s *Table) NewCopy(now unit.Millis, queue uint32, m *wire.Copy, st JobState) (jobid.Handle, *Slot) {
+func (s *Table) NewCopy(now unit.Millis, queue uint32, m *wire.Copy, st jobstate.State) (jobid.Handle, *Slot) {
 	job := &m.Job
 	expires := min(now+job.TTLLeft, model.MaxTime-1)
 	if job.Pushed != 0 {
@@ -172,7 +173,7 @@ func (s *Table) JobView(h jobid.Handle) *model.Job {
 		v.Attributes = &s.shownAttributes
 		v.Failure = s.viewFailure(h, &s.shownFailure)
 	}
-	if j.state == StateWaitRepl || j.state == StateAcked {
+	if j.state == jobstate.WaitRepl || j.state == jobstate.Acked {
 		v.Confirmed = s.Confirmed(h)
 	}
 	if j.flags&flagDelay != 0 {

@@ -1,6 +1,7 @@
 package table
 
 import (
+	"github.com/disqo/disqo/store/internal/jobstate"
 	"github.com/disqo/disqo/store/jobid"
 	"github.com/disqo/disqo/store/nodeset"
 )
@@ -38,7 +39,7 @@ func (s *Table) Superseded(id *jobid.ID, seq uint8) bool {
 		return false
 	}
 	j := s.Slot(h)
-	if j.state == StateDead || j.state == StateAcked { // there is no next lease to protect
+	if j.state == jobstate.Dead || j.state == jobstate.Acked { // there is no next lease to protect
 		return false
 	}
 	return j.DeliverySeq() != seq && s.HasLapsed(id, seq)
@@ -85,5 +86,5 @@ func (s *Table) DeliveredAgain(h jobid.Handle, lapse LapsePlace) bool {
 // if the lease has lapsed, and the consumer has then taken the job back with WORKING. Its next failure must not count again.
 func (s *Table) IsLeaseCounted(h jobid.Handle) bool {
 	a := s.Attributes(h)
-	return a != nil && a.tries > 0 && !a.Uncounted() && s.Slot(h).state == StateLeased
+	return a != nil && a.tries > 0 && !a.Uncounted() && s.Slot(h).state == jobstate.Leased
 }

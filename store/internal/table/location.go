@@ -1,6 +1,7 @@
 package table
 
 import (
+	"github.com/disqo/disqo/store/internal/jobstate"
 	"github.com/disqo/disqo/store/model"
 	"github.com/disqo/disqo/store/nodeset"
 	"github.com/disqo/disqo/store/unit"
@@ -172,7 +173,7 @@ const (
 // dueTime returns when something is to be done next for an active job that is to enter its queue. c may be nil.
 func (c *Copies) dueTime(j *Slot) unit.Millis {
 	switch {
-	case j.state == CopyDelayed:
+	case j.state == jobstate.CopyDelayed:
 		return j.DelayEnd()
 	case c == nil || !c.IsDormant():
 		return c.AskTime(j.qtime)

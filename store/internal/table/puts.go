@@ -3,6 +3,7 @@ package table
 import (
 	"encoding/binary"
 
+	"github.com/disqo/disqo/store/internal/jobstate"
 	"github.com/disqo/disqo/store/jobid"
 	"github.com/disqo/disqo/store/model"
 	"github.com/disqo/disqo/store/nodeset"
@@ -32,10 +33,10 @@ func (s *Table) JournalJob(h jobid.Handle, fx *model.Effects) {
 		return
 	}
 	flags := s.RecordFlags(h)
-	if !s.InAOF(s.recordedIn(h)) && s.Slot(h).state != StateAcked { // see ToAcked
+	if !s.InAOF(s.recordedIn(h)) && s.Slot(h).state != jobstate.Acked { // see ToAcked
 		flags |= record.First
 	}
-	if s.hasDefaultRepl(h) && s.Slot(h).state != StateAcked {
+	if s.hasDefaultRepl(h) && s.Slot(h).state != jobstate.Acked {
 		flags |= record.DefaultRepl
 	}
 	s.NoteRecord(h)
@@ -105,7 +106,7 @@ func (s *Table) NoteRecord(h jobid.Handle) {
 
 // JournalHolders writes a record with the holders of a job.
 func (s *Table) JournalHolders(h jobid.Handle, fx *model.Effects) {
-	if s.Slot(h).state == StateAcked {
+	if s.Slot(h).state == jobstate.Acked {
 		s.JournalJob(h, fx)
 	} else {
 		s.JournalStateAndHolders(h, NotAwaited, fx)

@@ -1,6 +1,7 @@
 package table
 
 import (
+	"github.com/disqo/disqo/store/internal/jobstate"
 	"github.com/disqo/disqo/store/jobid"
 	"github.com/disqo/disqo/store/model"
 	"github.com/disqo/disqo/store/nodeset"
@@ -28,13 +29,13 @@ func (s *Table) ReplayFlags(h jobid.Handle, kept byte) {
 		c.node = nodeset.Self
 	}
 	c.waits &^= WaitsWithheld
-	if s.Slot(h).state == StateAcked && kept&record.Withheld != 0 {
+	if s.Slot(h).state == jobstate.Acked && kept&record.Withheld != 0 {
 		c.waits |= WaitsWithheld
 	}
 	if kept&record.Spreading != 0 {
 		c.flags |= FlagSpreading
 	}
-	if s.Slot(h).state == StateAcked && kept&record.Done == 0 {
+	if s.Slot(h).state == jobstate.Acked && kept&record.Done == 0 {
 		c.flags |= FlagDeleted
 	}
 }
@@ -47,7 +48,7 @@ func (s *Table) ReplayDelivery(h jobid.Handle, counted bool) {
 		return
 	}
 	a.flags &^= attrDelivered
-	if !counted && s.Slot(h).state == StateLeased {
+	if !counted && s.Slot(h).state == jobstate.Leased {
 		a.flags |= attrDelivered
 	}
 }
@@ -56,20 +57,20 @@ func (s *Table) ReplayDelivery(h jobid.Handle, counted bool) {
 func (s *Table) DoubtOwner(now unit.Millis, h jobid.Handle, queued bool) {
 	j := s.Slot(h)
 	c := s.Copies(h)
-	recordedAsDelayed := j.state == CopyQueued && j.flags&(flagDelay|flagDelivered) == flagDelay && j.DelayEnd() > now
+	recordedAsDelayed := j.state == jobstate.CopyQueued && j.flags&(flagDelay|flagDelivered) == flagDelay && j.DelayEnd() > now
 	switch {
 	case j.IsBusy(now):
 		return
 	case queued:
 		s.BecomeLocating(h)
 	case recordedAsDelayed:
-		j.BecomeCopy(CopyDelayed, j.qtime)
+		j.BecomeCopy(jobstate.CopyDelayed, j.qtime)
 		c.flags |= FlagUnclaimed
-	case j.state == StateLeased:
-		j.BecomeCopy(CopyLeased, j.qtime)
+	case j.state == jobstate.Leased:
+		j.BecomeCopy(jobstate.CopyLeased, j.qtime)
 		c.flags |= FlagUnlocated
-	case j.state == StateBackingOff, j.state == CopyQueued:
-		j.BecomeCopy(CopyQueued, j.qtime)
+	case j.state == jobstate.BackingOff, j.state == jobstate.CopyQueued:
+		j.BecomeCopy(jobstate.CopyQueued, j.qtime)
 		c.flags |= FlagUnlocated | FlagUnclaimed
 	case j.MayBeLeased():
 		c.flags |= FlagUnlocated
@@ -83,7 +84,7 @@ func (s *Table) NewFromRecord(queue uint32, r *record.Record) (jobid.Handle, *Sl
 	h, slot := s.alloc()
 	*slot = slotOf(j)
 	slot.begin(recordedState(model.State(j.State), r.Flags, j.Retry == 0, !r.Holders.Empty(), BacksOff(r.Attributes)), j.NextQueue)
-	s.SetDefaultRepl(h, r.Flags&record.DefaultRepl != 0 && slot.state != StateAcked)
+	s.SetDefaultRepl(h, r.Flags&record.DefaultRepl != 0 && slot.state != jobstate.Acked)
 	slot.queue = queue
 	slot.flags |= r.Flags & flagDelivered
 	s.SetKind(h, slot, j.Kind)

@@ -3,6 +3,7 @@ package table
 import (
 	"bytes"
 
+	"github.com/disqo/disqo/store/internal/jobstate"
 	"github.com/disqo/disqo/store/jobid"
 	"github.com/disqo/disqo/store/model"
 )
@@ -14,7 +15,7 @@ import (
 const reportCost = 24
 
 // reportingStates are those in which a job can have a progress text.
-const reportingStates StateSet = 1<<StateLeased | 1<<StateSpent | 1<<CopyLeased
+const reportingStates jobstate.Set = 1<<jobstate.Leased | 1<<jobstate.Spent | 1<<jobstate.CopyLeased
 
 // HasProgress reports whether any job has a progress text.
 func (s *Table) HasProgress() bool { return s.reports != nil }

@@ -1,6 +1,7 @@
 package table
 
 import (
+	"github.com/disqo/disqo/store/internal/jobstate"
 	"github.com/disqo/disqo/store/jobid"
 	"github.com/disqo/disqo/store/unit"
 )
@@ -20,7 +21,7 @@ func (s *Table) DeliveredAt(h jobid.Handle, j *Slot) unit.Millis {
 
 // KeepRun is called before WORKING renews a lease, whose end then no longer says when it began.
 func (s *Table) KeepRun(h jobid.Handle, j *Slot) {
-	if j.state != StateLeased {
+	if j.state != jobstate.Leased {
 		s.ForgetRun(h)
 		return
 	}

@@ -1,6 +1,7 @@
 package table
 
 import (
+	"github.com/disqo/disqo/store/internal/jobstate"
 	"github.com/disqo/disqo/store/jobid"
 	"github.com/disqo/disqo/store/record"
 	"github.com/disqo/disqo/store/unit"
@@ -23,7 +24,7 @@ type Slot struct {
 	id           jobid.ID
 	ctime        unit.Nanos  // creation time in nanoseconds, unique in the shard; see places.go
 	etime        unit.Millis // when the TTL ends
-	qtime        unit.Millis // its meaning depends on the state; see JobState
+	qtime        unit.Millis // its meaning depends on the state; see jobstate.State
 	queue        uint32
 	body         uint32       // where the arena has delay and body
 	bodyLen      uint32       // bytes
@@ -33,7 +34,7 @@ type Slot struct {
 	nacks        uint16
 	redeliveries uint16 // additional deliveries
 	repl         uint16
-	state        JobState
+	state        jobstate.State
 	flags        uint8
 }
 
@@ -43,7 +44,7 @@ const slotSize = 80 // bytes; a test checks it
 func (j *Slot) ID() *jobid.ID { return &j.id }
 
 // State returns what the job is doing.
-func (j *Slot) State() JobState { return j.state }
+func (j *Slot) State() jobstate.State { return j.state }
 
 // Queue returns the number of the job's queue.
 func (j *Slot) Queue() uint32 { return j.queue }
@@ -60,7 +61,7 @@ func (j *Slot) Expires() unit.Millis { return j.etime }
 // ExpireAt moves the end of the TTL. The timer of the job must be stopped.
 func (j *Slot) ExpireAt(at unit.Millis) { j.etime = at }
 
-// Due returns when the job's delay, lease, back-off or retry clock ends. Each JobState says which one it is.
+// Due returns when the job's delay, lease, back-off or retry clock ends. Each jobstate.State says which one it is.
 func (j *Slot) Due() unit.Millis { return j.qtime }
 
 // Retry returns RETRY in seconds. It is 0 for an at-most-once job.
@@ -117,7 +118,7 @@ func (j *Slot) InheritTTL(old *Slot) {
 
 // IsWorthAdopting reports whether a copy waits so long that no holder is about to queue it.
 func (j *Slot) IsWorthAdopting(now unit.Millis) bool {
-	if j.state == CopyDelayed {
+	if j.state == jobstate.CopyDelayed {
 		return j.DelayEnd() > now+DeferMax
 	}
 	return j.MayBeLeased() && j.qtime > now+DeferMax
@@ -129,7 +130,7 @@ func (j *Slot) TTLAfterKick() unit.Millis { return max(1, unit.Millis(j.id.TTLMi
 // Version is compared to find out whether a slot still has the same job, in the same state and delivery.
 type Version struct {
 	ctime uint32 // its low bits
-	state JobState
+	state jobstate.State
 	flags uint8
 }
 

@@ -1,6 +1,9 @@
 package table
 
-import "github.com/disqo/disqo/store/unit"
+import (
+	"github.com/disqo/disqo/store/internal/jobstate"
+	"github.com/disqo/disqo/store/unit"
+)
 
 // While the process stands still, it cannot hear any consumer. So a lease that ends in that time goes on afterwards with what was left
 // of it, and at least for a grace in which the node reads what consumers have sent meanwhile.
@@ -27,7 +30,7 @@ func (s *Table) Stalled(from, to unit.Millis) {
 // LeaseAfterStall returns the new end of a lease that ran out while the process stood still. stalled is false for all other jobs.
 func (s *Table) LeaseAfterStall(j *Slot) (until unit.Millis, stalled bool) {
 	left := j.qtime - s.stall.from
-	if left < 0 || j.qtime > s.stall.to || j.state != StateLeased {
+	if left < 0 || j.qtime > s.stall.to || j.state != jobstate.Leased {
 		return 0, false
 	}
 	return s.stall.to + max(left, s.stall.grace), true

@@ -1,6 +1,7 @@
 package table
 
 import (
+	"github.com/disqo/disqo/store/internal/jobstate"
 	"github.com/disqo/disqo/store/jobid"
 	"github.com/disqo/disqo/store/model"
 	"github.com/disqo/disqo/store/unit"
@@ -8,78 +9,35 @@ import (
 
 // These methods answer questions about the state of a job. transitions.go changes it.
 
-// Shown returns the word for a state in replies about this node, and in the AOF.
-func (st JobState) Shown() model.State {
-	switch st {
-	case StateWaitRepl:
-		return model.WaitRepl
-	case StateQueued:
-		return model.Queued
-	case StateAcked:
-		return model.Acked
-	case StateDead:
-		return model.Dead
-	}
-	return model.Active
-}
-
-// InCluster returns the word for a state in replies about the whole cluster. Active means that a consumer has the job.
-func (st JobState) InCluster() model.State {
-	switch st {
-	case StateDelayed, StateBackingOff, StateSetAside, CopyDelayed, CopyBackingOff:
-		return model.Delayed
-	case StateLocating, CopyQueued, CopyInTransit, CopySpent:
-		return model.Queued
-	}
-	return st.Shown()
-}
-
-// Class returns the class in which this node counts a job.
-func (st JobState) Class() model.Class {
-	switch st {
-	case StateWaitRepl:
-		return model.ClassWaiting
-	case StateDelayed, StateBackingOff:
-		return model.ClassDelayed
-	case StateQueued:
-		return model.ClassQueued
-	case StateAcked:
-		return model.ClassAcked
-	case StateDead:
-		return model.ClassDead
-	}
-	return model.ClassActive
-}
-
 // Class returns the class in which this node counts a job.
 func (s *Table) Class(h jobid.Handle) model.Class { return s.Slot(h).state.Class() }
 
 // IsOwn reports whether this node has a job, and not only a copy.
-func (j *Slot) IsOwn() bool { return j.state&AtOwner == 0 && j.state != StateLocating }
+func (j *Slot) IsOwn() bool { return j.state.IsOwn() }
 
 // IsActive reports whether a job is accepted and alive, but not queued here.
-func (j *Slot) IsActive() bool { return j.state.In(activeStates) }
+func (j *Slot) IsActive() bool { return j.state.In(jobstate.AnyActive) }
 
 // IsSpent reports whether a job is at-most-once, and this node must not deliver it any more. Such jobs are in Table.evictable.
-func (j *Slot) IsSpent() bool { return j.state.In(spentStates) }
+func (j *Slot) IsSpent() bool { return j.state.In(jobstate.AnySpent) }
 
 // BacksOff reports whether a job waits after a delivery, at any node.
-func (j *Slot) BacksOff() bool { return j.state&^AtOwner == StateBackingOff }
+func (j *Slot) BacksOff() bool { return j.state&^jobstate.AtOwner == jobstate.BackingOff }
 
 // MayBeLeased reports whether a consumer has a job as far as this node knows, or the job backs off.
-func (j *Slot) MayBeLeased() bool { return (j.state &^ AtOwner).In(BusyStates | 1<<StateSpent) }
+func (j *Slot) MayBeLeased() bool { return j.state.In(jobstate.AnyLease) }
 
 // IsBusy reports whether this node may announce that a consumer or a back-off of its own has a job.
-func (j *Slot) IsBusy(now unit.Millis) bool { return j.state.In(BusyStates) && j.qtime > now }
+func (j *Slot) IsBusy(now unit.Millis) bool { return j.state.In(jobstate.AnyBusy) && j.qtime > now }
 
 // Lives reports whether this node has a job that is not acknowledged.
 func (s *Table) Lives(id *jobid.ID) bool {
 	h := s.index.Find(id)
-	return h != 0 && s.Slot(h).state != StateAcked
+	return h != 0 && s.Slot(h).state != jobstate.Acked
 }
 
 // Is reports whether this node has a job, in this state.
-func (s *Table) Is(id *jobid.ID, state JobState) bool {
+func (s *Table) Is(id *jobid.ID, state jobstate.State) bool {
 	h := s.index.Find(id)
 	return h != 0 && s.Slot(h).state == state
 }
@@ -91,10 +49,10 @@ func (s *Table) Requeued(h jobid.Handle) bool {
 }
 
 // Returns reports whether a job that is not queued may enter its queue here.
-func (j *Slot) Returns() bool { return j.state.In(returningStates) }
+func (j *Slot) Returns() bool { return j.state.In(jobstate.AnyReturning) }
 
 // HandedOver reports whether this node has an at-most-once job only as a record that another node has it.
-func (s *Table) HandedOver(h jobid.Handle) bool { return s.Slot(h).state.In(MovedStates) }
+func (s *Table) HandedOver(h jobid.Handle) bool { return s.Slot(h).state.In(jobstate.AnyMoved) }
 
 // WasDeleted reports whether an acknowledged job was deleted or moved. Every SETACK and DELJOB about such a job must say
 // so, or the receiver reports the job as done.
@@ -103,24 +61,24 @@ func (s *Table) WasDeleted(h jobid.Handle) bool {
 	return c != nil && c.flags&FlagDeleted != 0
 }
 
-// DelayEnd returns when the DELAY ends for a job in CopyDelayed, whose retry clock ends a RETRY later. It is never too early.
+// DelayEnd returns when the DELAY ends for a job in jobstate.CopyDelayed, whose retry clock ends a RETRY later. It is never too early.
 func (j *Slot) DelayEnd() unit.Millis { return j.qtime - j.RetryMillis() + MaxJitter }
 
 // IsStandby reports whether a job waits for its retry clock, so that this node asks the other holders before it queues it.
 func (s *Table) IsStandby(h jobid.Handle) bool {
 	j := s.Slot(h)
 	c := s.Copies(h)
-	return j.state.In(standbyStates) && c != nil && j.retry > 0 && c.asked != AskNever
+	return j.state.In(jobstate.AnyStandby) && c != nil && j.retry > 0 && c.asked != AskNever
 }
 
 // IsAdopted reports whether this node owns a job in the state in which it took it over; see protocol/owner_adoption.go.
 func (s *Table) IsAdopted(h jobid.Handle) bool {
 	c := s.Copies(h)
-	return c != nil && c.flags&FlagAdopted != 0 && s.Slot(h).state.In(1<<StateDelayed|BusyStates)
+	return c != nil && c.flags&FlagAdopted != 0 && s.Slot(h).state.In(1<<jobstate.Delayed|jobstate.AnyBusy)
 }
 
 // WithConsumer reports whether a consumer of this node has a job.
-func (j *Slot) WithConsumer() bool { return j.state.In(1<<StateLeased | 1<<StateSpent) }
+func (j *Slot) WithConsumer() bool { return j.state.In(1<<jobstate.Leased | 1<<jobstate.Spent) }
 
 // IsEndless reports whether a job never expires. That says nothing about its kind.
 func (j *Slot) IsEndless() bool { return j.flags&flagEndless != 0 }

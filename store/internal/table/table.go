@@ -7,6 +7,7 @@ import (
 	"github.com/disqo/disqo/store/finished"
 	"github.com/disqo/disqo/store/internal/arena"
 	"github.com/disqo/disqo/store/internal/index"
+	"github.com/disqo/disqo/store/internal/jobstate"
 	"github.com/disqo/disqo/store/internal/tree"
 	"github.com/disqo/disqo/store/jobid"
 	"github.com/disqo/disqo/store/model"
@@ -203,7 +204,7 @@ func (s *Table) delayOf(j *Slot) uint32 {
 // Successor returns the id that a job got when it was moved. ok is false if it was not, or is forgotten.
 func (s *Table) Successor(id *jobid.ID) (next jobid.ID, ok bool) {
 	h := s.index.Find(id)
-	if h == 0 || s.Slot(h).state != StateAcked || s.Slot(h).bodyLen == 0 {
+	if h == 0 || s.Slot(h).state != jobstate.Acked || s.Slot(h).bodyLen == 0 {
 		return next, false
 	}
 	return jobid.ID(s.BodyOf(s.Slot(h))), true

@@ -4,6 +4,7 @@ import (
 	"fmt"
 
 	"github.com/disqo/disqo/store/internal/arena"
+	"github.com/disqo/disqo/store/internal/jobstate"
 	"github.com/disqo/disqo/store/jobid"
 	"github.com/disqo/disqo/store/model"
 	"github.com/disqo/disqo/store/nodeset"
@@ -11,96 +12,20 @@ import (
 	"github.com/disqo/disqo/store/unit"
 )
 
-// This file has the states of a job, and every way between them. No other file assigns Slot.state or Slot.qtime.
+// This file has every way between the states of a job (package jobstate). No other file assigns Slot.state or Slot.qtime. Builds with the
+// tag invariants check each transition.
 //
 // The timer and the counts of a job depend on both. So call these functions within queues.Registry.Reschedule, or before the job is registered.
 
-// JobState is what a job is doing, and whether it does so at this node. Replies and the AOF have the coarser State.
-type JobState uint8
-
-// The states at the owner. Each comment ends with the meaning of Slot.Due.
-const (
-	StateWaitRepl   JobState = iota // it waits for its copies; the end of its DELAY, or 0
-	StateDelayed                    // it has yet to enter its queue; when it does
-	StateQueued                     // it waits for a consumer; RETRY after it was queued
-	StateLeased                     // a consumer has it; the end of the lease
-	StateBackingOff                 // it waits after a delivery; when it is queued again
-	StateSetAside                   // DEQUEUE or a pause keeps it from its queue; when it returns, or 0 for never
-	StateSpent                      // it is at-most-once, and may have been delivered; 0
-	StateLocating                   // it was queued here before a start or freeze, and may have been taken over; the retry clock
-	StateDead                       // alike at all holders; 0
-	StateAcked                      // alike at all holders, and kept until they all know; 0
-)
-
-// AtOwner marks the state of a copy. The rest of the value is the state at the owner, as far as this node knows.
-const AtOwner JobState = 1 << 4
-
-// The states of a copy. Its Slot.Due is the retry clock: when this node queues the job unless another holder claims it.
-const (
-	CopyDelayed    = AtOwner | StateDelayed
-	CopyQueued     = AtOwner | StateQueued
-	CopyLeased     = AtOwner | StateLeased
-	CopyBackingOff = AtOwner | StateBackingOff
-
-	// An at-most-once job has a copy only while it changes its owner. That has no retry clock.
-	CopyInTransit = AtOwner | StateSetAside
-	CopySpent     = AtOwner | StateSpent
-)
-
-// StateSet has a bit for each JobState.
-type StateSet uint32
-
-// Sets of states, for JobState.In.
-const (
-	CopyStates      StateSet = 1<<CopyDelayed | 1<<CopyQueued | 1<<CopyLeased | 1<<CopyBackingOff
-	MovedStates     StateSet = 1<<CopyInTransit | 1<<CopySpent
-	spentStates     StateSet = 1<<StateSpent | MovedStates         // this node must not deliver the job
-	BusyStates      StateSet = 1<<StateLeased | 1<<StateBackingOff // announced as LEASED
-	standbyStates   StateSet = 1<<StateSetAside | 1<<StateLocating | CopyStates
-	returningStates StateSet = 1<<StateDelayed | BusyStates | standbyStates // the job may enter its queue here
-	activeStates    StateSet = returningStates | spentStates                // replies call them Active
-)
-
-// transitions has the name of each state, and the states from which a job can enter it. A job begins in StateDelayed, as a copy, or
-// in the state that the AOF has. Builds with the tag invariants check each transition.
-var transitions = map[JobState]struct {
-	name string
-	from StateSet
-}{
-	StateWaitRepl:   {"waiting for copies", 1 << StateDelayed},                                      // BecomeWaitRepl
-	StateDelayed:    {"delayed", 1<<StateWaitRepl | returningStates},                                // BecomeDelayed, TakeOverDelay
-	StateQueued:     {"queued", 1<<StateWaitRepl | returningStates},                                 // BecomeQueued
-	StateLeased:     {"leased", 1<<StateQueued | returningStates},                                   // BecomeDelivered, becomeLeased
-	StateBackingOff: {"backing off", returningStates},                                               // BecomeBackingOff
-	StateSetAside:   {"set aside", 1<<StateWaitRepl | 1<<StateQueued | 1<<StateDead | activeStates}, // BecomeSetAside, BecomeUnspent, BecomeIdle
-	StateSpent:      {"spent", 1<<StateQueued | activeStates},                                       // BecomeDelivered, BecomeSpent
-	StateLocating:   {"locating", 1 << StateSetAside},                                               // BecomeLocating
-	StateDead:       {"dead", 1<<StateDead | returningStates},                                       // BecomeDead
-	StateAcked:      {"acknowledged", 1<<StateWaitRepl | 1<<StateDead | activeStates},               // BecomeAcked
-
-	CopyDelayed:    {"delayed at its owner", 1<<CopyQueued | 1<<StateDelayed},         // BecomeCopy
-	CopyQueued:     {"queued at its owner", 1<<StateDead | returningStates},           // BecomeCopy, BecomeUnplaced, BecomeIdle
-	CopyLeased:     {"leased at its owner", returningStates},                          // BecomeCopy
-	CopyBackingOff: {"backing off at its owner", returningStates},                     // BecomeCopy
-	CopyInTransit:  {"in transit", 1<<StateSetAside | 1<<CopyDelayed | 1<<CopyQueued}, // BecomeMoved
-	CopySpent:      {"spent at its owner", 1<<CopyLeased | 1<<CopyBackingOff},         // BecomeMoved
-}
-
-// String returns the name of a state for error messages.
-func (st JobState) String() string { return transitions[st].name }
-
-// In reports whether a state is in a set.
-func (st JobState) In(set StateSet) bool { return set>>(st&31)&1 != 0 }
-
 // begin gives a job the state with which it enters the table, or which a record has.
-func (j *Slot) begin(st JobState, at unit.Millis) {
+func (j *Slot) begin(st jobstate.State, at unit.Millis) {
 	j.state = st
 	j.qtime = at
 }
 
 // enter is the last step of each transition.
-func (j *Slot) enter(st JobState, at unit.Millis) {
-	if checksTransitions && !j.state.In(transitions[st].from) {
+func (j *Slot) enter(st jobstate.State, at unit.Millis) {
+	if checksTransitions && !j.state.CanBecome(st) {
 		panic(fmt.Sprintf("job %s is %v, and cannot become %v", j.id, j.state, st))
 	}
 	j.state = st
@@ -121,14 +46,14 @@ func (j *Slot) Backdate(queuedAt unit.Millis) {
 }
 
 // BecomeWaitRepl keeps a new job from consumers until it has its copies. Its DELAY runs meanwhile.
-func (j *Slot) BecomeWaitRepl() { j.enter(StateWaitRepl, j.qtime) }
+func (j *Slot) BecomeWaitRepl() { j.enter(jobstate.WaitRepl, j.qtime) }
 
 // BecomeDelayed lets a job that has its copies wait for the rest of its DELAY.
-func (j *Slot) BecomeDelayed() { j.enter(StateDelayed, j.qtime) }
+func (j *Slot) BecomeDelayed() { j.enter(jobstate.Delayed, j.qtime) }
 
 // TakeOverDelay makes this node the owner of a delayed job that another one has left to it.
 func (s *Table) TakeOverDelay(h jobid.Handle, until unit.Millis) {
-	s.Slot(h).enter(StateDelayed, until)
+	s.Slot(h).enter(jobstate.Delayed, until)
 	if c := s.Copies(h); c != nil {
 		c.ForgetLocation()
 		c.node = nodeset.Self
@@ -146,7 +71,7 @@ func (s *Table) BecomeQueued(now unit.Millis, h jobid.Handle, j *Slot) {
 	if j.retry > 0 {
 		at = now + j.RetryMillis()
 	}
-	j.enter(StateQueued, at)
+	j.enter(jobstate.Queued, at)
 	s.Copies(h).SetOwn(LocationQueued)
 }
 
@@ -155,7 +80,7 @@ func (s *Table) BecomeDelivered(now unit.Millis, h jobid.Handle, j *Slot) {
 	j.flags |= flagDelivered
 	j.flags += 1 << seqShift
 	if j.retry > 0 {
-		j.enter(StateLeased, now+j.RetryMillis())
+		j.enter(jobstate.Leased, now+j.RetryMillis())
 	} else {
 		s.BecomeSpent(h, j)
 	}
@@ -169,13 +94,13 @@ func (s *Table) BecomeDelivered(now unit.Millis, h jobid.Handle, j *Slot) {
 func (s *Table) becomeLeased(h jobid.Handle, until unit.Millis) {
 	j := s.Slot(h)
 	j.flags |= flagDelivered
-	j.enter(StateLeased, until)
+	j.enter(jobstate.Leased, until)
 	s.Copies(h).ownLease()
 }
 
 // BecomeBackingOff makes this node the owner of a job that waits after a delivery. The job must have attributes.
 func (s *Table) BecomeBackingOff(h jobid.Handle, until unit.Millis, restsGroup bool) {
-	s.Slot(h).enter(StateBackingOff, until)
+	s.Slot(h).enter(jobstate.BackingOff, until)
 	s.Attributes(h).SetRestsGroup(restsGroup)
 	s.Copies(h).ownLease()
 }
@@ -190,12 +115,12 @@ func (s *Table) BecomeBusy(h jobid.Handle, until unit.Millis) {
 }
 
 // BecomeSetAside keeps a job out of its queue until a time. Each job that leaves its queue without a delivery passes through this state.
-func (j *Slot) BecomeSetAside(until unit.Millis) { j.enter(StateSetAside, until) }
+func (j *Slot) BecomeSetAside(until unit.Millis) { j.enter(jobstate.SetAside, until) }
 
 // BecomeSpent makes sure that an at-most-once job is never queued again.
 func (s *Table) BecomeSpent(h jobid.Handle, j *Slot) {
 	j.flags |= flagDelivered
-	j.enter(StateSpent, 0)
+	j.enter(jobstate.Spent, 0)
 	s.evictable.Load(h)
 }
 
@@ -203,9 +128,9 @@ func (s *Table) BecomeSpent(h jobid.Handle, j *Slot) {
 func (s *Table) BecomeMoved(now unit.Millis, h jobid.Handle) {
 	j := s.Slot(h)
 	c := s.Copies(h)
-	st := CopyInTransit
+	st := jobstate.CopyInTransit
 	if j.MayBeLeased() {
-		st = CopySpent
+		st = jobstate.CopySpent
 	}
 	j.flags |= flagDelivered
 	j.enter(st, 0)
@@ -216,7 +141,7 @@ func (s *Table) BecomeMoved(now unit.Millis, h jobid.Handle) {
 
 // BecomeUnspent undoes BecomeSpent or BecomeMoved, when it is certain that no consumer has got the job.
 func (s *Table) BecomeUnspent(h jobid.Handle, j *Slot) {
-	if j.state.In(MovedStates) {
+	if j.state.In(jobstate.AnyMoved) {
 		s.Copies(h).actAt = 0
 	}
 	s.evictable.Delete(h)
@@ -228,14 +153,14 @@ func (s *Table) BecomeUnspent(h jobid.Handle, j *Slot) {
 func (s *Table) BecomeLocating(h jobid.Handle) {
 	j := s.Slot(h)
 	c := s.Copies(h)
-	j.enter(StateLocating, j.qtime)
+	j.enter(jobstate.Locating, j.qtime)
 	c.location = LocationUnknown
 	c.until = 0
 	c.flags |= FlagUnlocated | FlagUnclaimed
 }
 
 // BecomeCopy notes the state of a job at another node, and sets the retry clock.
-func (j *Slot) BecomeCopy(st JobState, retryAt unit.Millis) { j.enter(st, retryAt) }
+func (j *Slot) BecomeCopy(st jobstate.State, retryAt unit.Millis) { j.enter(st, retryAt) }
 
 // BecomeUnplaced is for a job that was put back after its death, at whichever holder.
 func (s *Table) BecomeUnplaced(now unit.Millis, h jobid.Handle) {
@@ -246,7 +171,7 @@ func (s *Table) BecomeUnplaced(now unit.Millis, h jobid.Handle) {
 	}
 	at := min(now+j.RetryMillis()+s.Jitter()+AskOneBefore, model.MaxTime-1)
 	if c := s.Copies(h); c != nil {
-		j.BecomeCopy(CopyQueued, at)
+		j.BecomeCopy(jobstate.CopyQueued, at)
 		c.ForgetLocation()
 	} else {
 		j.BecomeSetAside(at)
@@ -257,10 +182,10 @@ func (s *Table) BecomeUnplaced(now unit.Millis, h jobid.Handle) {
 func (s *Table) BecomeIdle(h jobid.Handle) {
 	j := s.Slot(h)
 	switch {
-	case j.state.In(BusyStates):
+	case j.state.In(jobstate.AnyBusy):
 		j.BecomeSetAside(j.qtime)
-	case j.state.In(CopyStates):
-		j.BecomeCopy(CopyQueued, j.qtime)
+	case j.state.In(jobstate.AnyCopy):
+		j.BecomeCopy(jobstate.CopyQueued, j.qtime)
 	}
 	if c := s.Copies(h); c != nil {
 		c.ForgetLocation()
@@ -271,7 +196,7 @@ func (s *Table) BecomeIdle(h jobid.Handle) {
 
 // BecomeDead stops the deliveries of a job. Its generation must say that it is dead.
 func (s *Table) BecomeDead(h jobid.Handle) {
-	s.Slot(h).enter(StateDead, 0)
+	s.Slot(h).enter(jobstate.Dead, 0)
 	s.Attributes(h).flags &^= attrDelivered
 	if c := s.Copies(h); c != nil {
 		c.ForgetLocation()
@@ -306,5 +231,5 @@ func (s *Table) BecomeAcked(h jobid.Handle, j *Slot, successor *jobid.ID) {
 		s.keepBody(j, 0, successor[:])
 		s.charge(j, int64(arena.ChunkSize(j.chunk())))
 	}
-	j.enter(StateAcked, 0)
+	j.enter(jobstate.Acked, 0)
 }

@@ -3,6 +3,7 @@ package table
 import (
 	"fmt"
 
+	"github.com/disqo/disqo/store/internal/jobstate"
 	"github.com/disqo/disqo/store/jobid"
 	"github.com/disqo/disqo/store/nodeset"
 )
@@ -22,17 +23,17 @@ func (s *Table) VerifyState(h jobid.Handle, hashes []uint16) error {
 		return s.BadJob(h, "it will never be queued again")
 	case j.IsActive() && j.retry == 0 && (delivered != spent || delivered && j.qtime != 0):
 		return s.BadJob(h, "it was delivered at most once, but will be queued again or cannot be evicted")
-	case j.state == StateQueued && (j.qtime != 0) != (j.retry > 0):
+	case j.state == jobstate.Queued && (j.qtime != 0) != (j.retry > 0):
 		return s.BadJob(h, "it is queued, but its other fields deny it")
-	case j.state == StateQueued && j.retry == 0 && delivered:
+	case j.state == jobstate.Queued && j.retry == 0 && delivered:
 		return s.BadJob(h, "it is queued again, but may be delivered only once")
-	case j.state == StateDead && (!IsDead(s.Generation(h)) || j.qtime != 0 || delivered && j.retry == 0):
+	case j.state == jobstate.Dead && (!IsDead(s.Generation(h)) || j.qtime != 0 || delivered && j.retry == 0):
 		return s.BadJob(h, "it is dead, but should not be")
-	case (j.state == StateQueued || j.Returns()) && IsDead(s.Generation(h)):
+	case (j.state == jobstate.Queued || j.Returns()) && IsDead(s.Generation(h)):
 		return s.BadJob(h, "it is not dead, but should be")
 	case j.BacksOff() && s.Attributes(h) == nil:
 		return s.BadJob(h, "it backs off, but has no attributes")
-	case c == nil && (j.state == StateAcked || j.state == StateWaitRepl || !j.IsOwn()):
+	case c == nil && (j.state == jobstate.Acked || j.state == jobstate.WaitRepl || !j.IsOwn()):
 		return s.BadJob(h, "its state needs other holders, but it has none")
 	case !s.Holders(h).Has(nodeset.Self) && (c == nil || c.flags&FlagExternal == 0):
 		return s.BadJob(h, "this node is no holder")
@@ -45,23 +46,23 @@ func (s *Table) VerifyState(h jobid.Handle, hashes []uint16) error {
 // verifyCopies checks that the Copies of a job agree with its state.
 func (s *Table) verifyCopies(h jobid.Handle, j *Slot, c *Copies) error {
 	switch {
-	case j.state == StateAcked && (c.flags&(FlagSpreading|FlagDraining) != 0 || c.actAt == 0 || j.qtime != 0):
+	case j.state == jobstate.Acked && (c.flags&(FlagSpreading|FlagDraining) != 0 || c.actAt == 0 || j.qtime != 0):
 		return s.BadJob(h, "it is acknowledged, but has timers or flags of a live job")
-	case j.state == StateAcked && j.bodyLen != 0 && int(j.bodyLen) != len(jobid.ID{}):
+	case j.state == jobstate.Acked && j.bodyLen != 0 && int(j.bodyLen) != len(jobid.ID{}):
 		return s.BadJob(h, "it is acknowledged, but has a body")
 	case !s.Pending(h).In(s.Others(h)):
 		return s.BadJob(h, "it waits for answers of nodes that are no holders")
-	case j.state == StateAcked && s.Pending(h).Empty() && !s.IsWithheld(&j.id) && c.waits&WaitsAfterRelease == 0:
+	case j.state == jobstate.Acked && s.Pending(h).Empty() && !s.IsWithheld(&j.id) && c.waits&WaitsAfterRelease == 0:
 		return s.BadJob(h, "it is acknowledged everywhere, but still here")
-	case j.state == StateWaitRepl && (c.flags&FlagSpreading == 0 || j.flags&flagDelivered != 0):
+	case j.state == jobstate.WaitRepl && (c.flags&FlagSpreading == 0 || j.flags&flagDelivered != 0):
 		return s.BadJob(h, "it waits for copies, but this node makes none, or it was queued before")
-	case j.state == StateWaitRepl && !s.IsExternal(h) && c.waits&WaitsForStart == 0 && len(s.view.Zones) == 0 && s.Confirmed(h).Len() >= int(c.Sync()):
+	case j.state == jobstate.WaitRepl && !s.IsExternal(h) && c.waits&WaitsForStart == 0 && len(s.view.Zones) == 0 && s.Confirmed(h).Len() >= int(c.Sync()):
 		return s.BadJob(h, "it waits for copies that it has")
 	case j.IsActive() && (c.IsDormant() || c.AwaitsAdoption() || c.flags&FlagInherited != 0) && !s.IsStandby(h):
 		return s.BadJob(h, "this node has it, but leaves it to another one")
 	case (c.flags&FlagDraining != 0 || s.HandedOver(h)) && c.actAt == 0:
 		return s.BadJob(h, "it was given away, but has no deadline for the answer")
-	case j.state.In(BusyStates) && !c.LeasedAt(nodeset.Self):
+	case j.state.In(jobstate.AnyBusy) && !c.LeasedAt(nodeset.Self):
 		return s.BadJob(h, "this node has its lease, but has announced something else")
 	}
 	return nil

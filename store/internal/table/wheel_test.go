@@ -7,6 +7,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/disqo/disqo/store/internal/jobstate"
 	"github.com/disqo/disqo/store/jobid"
 	"github.com/disqo/disqo/store/unit"
 )
@@ -25,7 +26,7 @@ func TestWheelAgainstModel(t *testing.T) {
 			add := func() {
 				h, j := s.alloc()
 				j.id[0] = 1
-				j.state = StateQueued
+				j.state = jobstate.Queued
 				j.etime = now + unit.Millis(rnd.Int64N(1<<uint(1+rnd.IntN(40))))
 				due[h] = j.etime
 				w.start(h, w.slots.Slot(h))
@@ -79,7 +80,7 @@ func TestTimersOfABacklogLetOtherQueuesGoFirst(t *testing.T) {
 	for i := range backlog + 1 { // the last timer is of another queue
 		h, j := s.alloc()
 		j.id[0] = 1
-		j.state = StateQueued
+		j.state = jobstate.Queued
 		j.etime = unit.Millis(1 + i)
 		j.queue = uint32(i / backlog)
 		w.start(h, j)
