@@ -149,6 +149,13 @@ func GreaterFor(a, b nodeset.ID, id *jobid.ID) bool {
 	return false
 }
 
+// Mix returns a number that depends on all bits of z.
+func Mix(z uint64) uint64 {
+	z = (z ^ z>>30) * 0xbf58476d1ce4e5b9
+	z = (z ^ z>>27) * 0x94d049bb133111eb
+	return z ^ z>>31
+}
+
 // SharesLists reports whether a pop may have to ask other nodes for jobs, because no leader collects them.
 func (v *View) SharesLists() bool { return !v.Available().Empty() && v.Role == Standalone }
 

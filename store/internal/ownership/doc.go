@@ -1,0 +1,2 @@
+// Package ownership decides which node owns a job.
+package ownership
