@@ -366,7 +366,11 @@ func (s *Shard) removeHolder(now unit.Millis, h jobid.Handle, node nodeset.Node,
 		return
 	}
 	s.Table.JournalHolders(h, fx)
-	s.inheritLease(h, fx)
+	if s.Table.Others(h).Empty() {
+		d := s.decision(now, h)
+		d.OnLastHolder()
+		s.carryOut(h, &d, fx)
+	}
 }
 
 // sendAcked tells nodes that a job is acknowledged. If it was moved, the caller of the change must call TellMoved.

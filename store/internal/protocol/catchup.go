@@ -5,7 +5,6 @@ import (
 
 	"github.com/disqo/disqo/store/internal/jobstate"
 	"github.com/disqo/disqo/store/internal/queues"
-	"github.com/disqo/disqo/store/internal/table"
 	"github.com/disqo/disqo/store/jobid"
 	"github.com/disqo/disqo/store/model"
 	"github.com/disqo/disqo/store/nodeset"
@@ -147,8 +146,10 @@ func (s *Shard) resendLocation(now unit.Millis, to nodeset.Set, h jobid.Handle, 
 	if !s.announce(now, to, h, fx) && s.Table.TokenOf(*j.ID()) != 0 {
 		s.sendToken(*j.ID(), to, fx)
 	}
-	if c := s.Table.Copies(h); to.Has(c.Node()) && c.HandedOverTo(c.Node()) && !c.Is(table.FlagUnclaimed) {
-		s.Takeover.consider(now, h) // the job, or its refusal, may have been lost with the last link
+	if s.Table.Copies(h).Handovers() > 0 {
+		d := s.decision(now, h)
+		d.OnNewLink(to)
+		s.carryOut(h, &d, fx)
 	}
 }
 

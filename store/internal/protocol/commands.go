@@ -4,6 +4,7 @@ import (
 	"cmp"
 
 	"github.com/disqo/disqo/store/internal/jobstate"
+	"github.com/disqo/disqo/store/internal/ownership"
 	"github.com/disqo/disqo/store/internal/queues"
 	"github.com/disqo/disqo/store/internal/table"
 	"github.com/disqo/disqo/store/jobid"
@@ -282,9 +283,9 @@ func (s *Shard) Enqueue(now unit.Millis, id *jobid.ID, fx *model.Effects) bool {
 	h := s.Table.Handle(id)
 	if h != 0 && s.Table.History(h) != nil && s.Queues.PhaseOf(h) == model.Delayed {
 		s.Table.AddToHistory(now, h, fx, table.CountKick)
-		return s.enqueue(now, h, s.Table.Slot(h), byFreeNack, fx)
+		return s.enqueue(now, h, s.Table.Slot(h), ownership.ByFreeNack, fx)
 	}
-	return h != 0 && s.enqueue(now, h, s.Table.Slot(h), byClient, fx)
+	return h != 0 && s.enqueue(now, h, s.Table.Slot(h), ownership.ByEnqueue, fx)
 }
 
 // Return takes a delivery back that did not reach its consumer. lease and turn are NextQueue and Turn of the delivered
@@ -306,7 +307,7 @@ func (s *Shard) Return(now unit.Millis, id *jobid.ID, lease unit.Millis, turn ui
 		s.takeBack(h)
 	}
 	s.Table.AddToHistory(now, h, fx, table.UncountDelivery)
-	return s.enqueue(now, h, j, byReturn, fx)
+	return s.enqueue(now, h, j, ownership.ByReturn, fx)
 }
 
 // GiveBack undoes a delivery that did not reach its consumer, even if an earlier leader has made it.
@@ -320,7 +321,7 @@ func (s *Shard) GiveBack(now unit.Millis, id *jobid.ID, lease unit.Millis, turn 
 	if h == 0 || !s.Table.IsStandby(h) || !s.Table.Slot(h).MayBeLeased() {
 		return
 	}
-	if owner := s.Table.Copies(h).Node(); s.Table.View().Role.Leads() && s.Table.View().Gathered.Has(owner) { // only that follower knows which delivery it has
+	if owner := s.Table.Copies(h).Owner(); s.Table.View().Role.Leads() && s.Table.View().Gathered.Has(owner) { // only that follower knows which delivery it has
 		s.send(nodeset.Of(owner), &wire.GiveBack{ID: *id, Lease: lease, Turn: turn}, fx)
 		return
 	}
@@ -328,7 +329,7 @@ func (s *Shard) GiveBack(now unit.Millis, id *jobid.ID, lease unit.Millis, turn 
 		s.Table.Observer().Returns(*id)
 	}
 	s.Table.AddToHistory(now, h, fx, table.UncountDelivery)
-	s.enqueue(now, h, s.Table.Slot(h), byFreeNack, fx)
+	s.enqueue(now, h, s.Table.Slot(h), ownership.ByFreeNack, fx)
 }
 
 // Nack gives a job back that its consumer failed to do; how may be nil. The job is queued again, at once or after a

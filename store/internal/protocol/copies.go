@@ -2,6 +2,7 @@ package protocol
 
 import (
 	"github.com/disqo/disqo/store/internal/jobstate"
+	"github.com/disqo/disqo/store/internal/ownership"
 	"github.com/disqo/disqo/store/internal/table"
 	"github.com/disqo/disqo/store/jobid"
 	"github.com/disqo/disqo/store/model"
@@ -93,7 +94,7 @@ func (s *Shard) offerCopy(now unit.Millis, h jobid.Handle, to, likely nodeset.Se
 	case jobstate.WaitRepl, jobstate.Delayed:
 		m.Job.DelayLeft = timeLeft(now, j.Due())
 	case jobstate.CopyDelayed:
-		m.Job.DelayLeft = timeLeft(now, j.DelayEnd())
+		m.Job.DelayLeft = timeLeft(now, ownership.DelayEnd(j.Due(), j.RetryMillis()))
 	}
 	c := s.Table.Copies(h)
 	m.Leased = j.MayBeLeased()
@@ -138,8 +139,8 @@ func (s *Shard) sendLeaseAfter(now unit.Millis, h jobid.Handle, to nodeset.Set, 
 	case !a.Uncounted() && !s.Table.Slot(h).BacksOff():
 	case s.Table.Slot(h).IsBusy(now):
 		s.sendLeased(now, h, to, causedByNode, fx)
-	case c.Location() == table.LocationLeased && c.Node() != nodeset.Self && c.Until() > now:
-		s.forwardLocation(now, h, c, to, fx)
+	case c.Location() == ownership.OnLease && c.IsElsewhere(now):
+		s.relayLocation(now, h, to, fx)
 	}
 }
 

@@ -2,8 +2,8 @@ package protocol
 
 import (
 	"github.com/disqo/disqo/store/internal/jobstate"
+	"github.com/disqo/disqo/store/internal/ownership"
 	"github.com/disqo/disqo/store/internal/table"
-	"github.com/disqo/disqo/store/jobid"
 	"github.com/disqo/disqo/store/model"
 	"github.com/disqo/disqo/store/nodeset"
 	"github.com/disqo/disqo/store/unit"
@@ -39,9 +39,10 @@ func (s *Shard) onDropped(now unit.Millis, from nodeset.Node, m *wire.Dropped, f
 		s.inheritUnqueued(h, m.Holders, fx)
 	}
 	c := s.Table.Copies(h)
-	if c != nil && m.AOFIncomplete && c.Is(table.FlagUnlocated) && !s.locatesWithout(h, from) {
-		s.stopLocating(h) // do not queue it before its RETRY is over
-		s.endRest(now, h)
+	if m.AOFIncomplete {
+		d := s.decision(now, h)
+		d.OnDataLost(from, s.locating.thawed)
+		s.carryOut(h, &d, fx)
 	}
 	if !m.Asked {
 		s.markUnsent(&m.ID, from)
@@ -55,18 +56,10 @@ func (s *Shard) onDropped(now unit.Millis, from nodeset.Node, m *wire.Dropped, f
 	if !m.Holders.Empty() && s.Table.Slot(h).State() != jobstate.Acked { // the sender may have named nodes that never got a copy
 		s.askAll(h, s.Table.Confirmed(h), fx)
 	}
-	// The sender may have returned an adopted lease to a holder that is gone by now, without this node hearing of it.
-	mayBeOwnerless := s.Table.Slot(h).MayBeLeased() && !s.Table.Others(h).And(s.Table.View().Gone).Empty()
 	answersRepair := c != nil && c.Is(table.FlagRepairing)
-	if m.Recall {
-		s.Takeover.consider(now, h)
-	} else if m.Asked || answersRepair || mayBeOwnerless {
-		s.notAt(now, h, from)
-	} else {
-		s.suspectSilentHolder(now, h, from)
-	}
-	s.noteAbsent(h, from)
-	s.endLocating(now, h, fx)
+	d := s.decision(now, h)
+	d.OnDrop(ownership.Drop{From: from, Answers: m.Asked || answersRepair, Recall: m.Recall})
+	s.carryOut(h, &d, fx)
 	if !s.Table.InUse(h) {
 		return
 	}
@@ -83,19 +76,5 @@ func (s *Shard) onDropped(now unit.Millis, from nodeset.Node, m *wire.Dropped, f
 			s.noteRefusal(now, from)
 		}
 		s.Queues.Reschedule(h, func() { c.CancelDrain() }) // the next round asks another node
-	}
-}
-
-// suspectSilentHolder is called when a node has dropped its copy. If it was taken for the owner only because it sent the copy here,
-// a holder that does not answer takes that place. Otherwise the node could get a copy back, and each would leave the job to the other.
-func (s *Shard) suspectSilentHolder(now unit.Millis, h jobid.Handle, dropper nodeset.Node) {
-	c := s.Table.Copies(h)
-	if !s.Table.IsStandby(h) || c.Node() != dropper || c.Location() != table.LocationUnknown {
-		return
-	}
-	silent := s.Table.Confirmed(h).And(s.Table.View().Known).Without(dropper).Minus(s.Table.View().Responsive()).Minus(s.Table.View().Lost)
-	if !silent.Empty() {
-		s.Queues.Reschedule(h, func() { c.PresumeOwner(silent.At(0)) })
-		s.Takeover.considerIfOwnerGone(now, h)
 	}
 }

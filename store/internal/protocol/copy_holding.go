@@ -79,7 +79,7 @@ func (s *Shard) takeCopy(now unit.Millis, from nodeset.Node, m *wire.Copy, fx *m
 			s.Table.Copies(h).BecomeProvisional()
 		}
 		s.Table.JournalJob(h, fx)
-		s.Takeover.considerIfOwnerGone(now, h)
+		s.checkOwner(now, h)
 	} else {
 		if s.Table.Slot(h).State() == jobstate.Acked {
 			s.answerAcked(now, h, holders, from, fx)
@@ -125,11 +125,7 @@ func (s *Shard) addCopy(now unit.Millis, m *wire.Copy, holders nodeset.Set, from
 	}
 	s.Queues.SetHolders(h, holders)
 	if c := s.Table.Copies(h); c != nil {
-		c.RestartNumbers(from, m.Number)
-		c.SetAsked(table.AskedNobody)
-		if !m.Leased && j.Retry() > 0 {
-			c.Mark(table.FlagUnclaimed)
-		}
+		c.OnCopy(from, m.Number, !m.Leased && j.Retry() > 0)
 	}
 	if m.Attributes != nil {
 		s.Queues.SetAttributes(h, m.Attributes)

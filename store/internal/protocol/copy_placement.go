@@ -3,6 +3,7 @@ package protocol
 import (
 	"github.com/disqo/disqo/store/internal/table"
 	"github.com/disqo/disqo/store/jobid"
+	"github.com/disqo/disqo/store/model"
 	"github.com/disqo/disqo/store/nodeset"
 	"github.com/disqo/disqo/store/unit"
 )
@@ -90,4 +91,22 @@ func (s *Shard) pickMore(now unit.Millis, h jobid.Handle, asked nodeset.Set, res
 		able = s.Table.View().Zones.Apart(able, have)
 	}
 	return s.pickCopies(now, s.tooFull(c), 1, have, s.Table.View().Reachable.Minus(able))
+}
+
+// chooseByID returns the node that wins the draw for a job against some others, so that all holders choose the same one. among must
+// not be empty.
+func (s *Shard) chooseByID(id *jobid.ID, among nodeset.Set) nodeset.Node {
+	chosen := among.At(0)
+	among.Each(func(n nodeset.Node) bool {
+		if s.winsTie(n, chosen, id) {
+			chosen = n
+		}
+		return true
+	})
+	return chosen
+}
+
+// winsTie reports whether node a goes before node b in the work for a job. All nodes agree on that.
+func (s *Shard) winsTie(a, b nodeset.Node, id *jobid.ID) bool {
+	return model.GreaterFor(s.Table.Limits().Nodes.ID(a), s.Table.Limits().Nodes.ID(b), id)
 }

@@ -2,6 +2,7 @@ package protocol
 
 import (
 	"github.com/disqo/disqo/store/internal/jobstate"
+	"github.com/disqo/disqo/store/internal/ownership"
 	"github.com/disqo/disqo/store/internal/table"
 	"github.com/disqo/disqo/store/jobid"
 	"github.com/disqo/disqo/store/model"
@@ -39,8 +40,8 @@ func (s *Shard) reconfirm(now unit.Millis, h jobid.Handle, sync uint16, adder mo
 		c.StartRepair(now)
 	})
 	// The origin may have recalled the job unheard. With a new copy, it would pass for the owner until the next audit.
-	if c.Location() == table.LocationUnknown && s.Table.Others(h).In(s.Table.View().Available()) {
-		s.Takeover.consider(now, h)
+	if c.Location() == ownership.Unknown && s.Table.Others(h).In(s.Table.View().Available()) {
+		s.noteOwnerless(now, h)
 	}
 	return true
 }

@@ -122,7 +122,7 @@ func (s *Shard) Resume(now unit.Millis, cursor *model.Cursor, restarted nodeset.
 	}
 	if cursor.AtStart() {
 		s.hurryOrphanAcks(now)
-		s.hurryLocating()
+		s.locating.hurry()
 		if !s.copiesMissing && restarted.Empty() && s.Queues.JobsIn(model.ClassAcked) == 0 {
 			cursor.Finish()
 			return

@@ -109,7 +109,7 @@ func (s *Shard) onNeedBody(now unit.Millis, from nodeset.Node, m *wire.NeedBody,
 	switch {
 	case !m.OfYourJob:
 		s.markUnsent(&m.ID, from)
-		s.notAt(now, h, from)                                          // once it has a copy again, each would leave the job to the other
+		s.noteDenial(now, h, from)                                     // once it has a copy again, each would leave the job to the other
 		if !c.Is(table.FlagSpreading) || !s.withRoom(to, fx).Empty() { // otherwise retryCopies goes on
 			s.sendCopy(now, h, to, fx)
 		}

@@ -113,9 +113,9 @@ func (s *Shard) onSurplusInZones(now unit.Millis, h jobid.Handle, from nodeset.N
 	c := s.Table.Copies(h)
 	stay := named.With(from).And(s.Table.View().Reachable)
 	// This node may yet queue the job: if the receiver of a handover refuses it, locating finds it nowhere, or it is ownerless.
-	mayQueue := c.HandedOverTo(c.Node()) || j.State() == jobstate.Locating || c.AwaitsAdoption() || c.Asked() == table.InLine
+	mayQueue := c.HandedOverTo(c.Owner()) || j.State() == jobstate.Locating || c.AwaitsAdoption() || c.IsInLine()
 	idle := s.onlyHolds(h) && !mayQueue
-	changing := c.Is(table.FlagsUnsettled &^ table.FlagUnlocated)
+	changing := c.Is(table.FlagsUnsettled)
 	switch {
 	case j.Retry() == 0 || j.State() == jobstate.Dead || stay.Len() < int(j.Repl()) || changing:
 	case idle && s.Table.View().Zones.Missing(stay, int(j.Repl()), nodeset.Of(nodeset.Self)) == 0:

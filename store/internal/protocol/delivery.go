@@ -2,6 +2,7 @@ package protocol
 
 import (
 	"github.com/disqo/disqo/store/internal/jobstate"
+	"github.com/disqo/disqo/store/internal/ownership"
 	"github.com/disqo/disqo/store/internal/queues"
 	"github.com/disqo/disqo/store/internal/table"
 	"github.com/disqo/disqo/store/jobid"
@@ -157,80 +158,60 @@ func (s *Shard) trackDelivery(now unit.Millis, h jobid.Handle, to wire.Consumer,
 	})
 }
 
-// cause is why a job enters its queue. It decides what is counted, and whether other nodes are told.
-type cause uint8
-
-const (
-	byTimer    cause = iota // the end of a delay or lease
-	byClient                // ENQUEUE
-	byFreeNack              // a consumer gave the job back or ended its delay, and that is no failure
-	byNack                  // a consumer failed to do the job
-	byReturn                // the delivery did not reach its consumer; does not count as a delivery
-	byMove                  // another node gave the job to this one; does not count as a delivery
-	byTakeover              // no other holder has the job, and no consumer is known to have had it; does not count either
-)
-
 // enqueue puts an active job into its queue. It returns false if the job is queued already, or must not be delivered
 // again.
-func (s *Shard) enqueue(now unit.Millis, h jobid.Handle, j *table.Slot, why cause, fx *model.Effects) bool {
+func (s *Shard) enqueue(now unit.Millis, h jobid.Handle, j *table.Slot, why ownership.Cause, fx *model.Effects) bool {
 	switch {
 	case !j.Returns():
 		return false
-	case why != byMove && s.deleteIfDisplaced(now, h, fx): // endMove does it after a move
+	case why != ownership.ByHandover && s.deleteIfDisplaced(now, h, fx): // endMove does it after a move
 		return true
 	case table.IsDead(s.Table.Generation(h)): // it died while another node had it
 		s.Queues.MarkDead(now, h)
 		s.Table.JournalStateAndAttributes(h, table.Awaited, fx)
 		return true
 	}
-	again := j.State() != jobstate.Delayed
-	c := s.Table.Copies(h)
 	a := s.Table.Attributes(h)
 	switch {
-	case why == byNack:
+	case why == ownership.ByNack:
 		j.CountNack()
 		s.Queues.CountJobEvent(j, model.EventNacked)
 	case j.State() == jobstate.BackingOff: // counted when the delivery failed
-	case why <= byClient && again:
+	case (why == ownership.ByTimer || why == ownership.ByEnqueue) && j.State() != jobstate.Delayed:
 		j.CountRedelivery()
-		if why == byTimer {
+		if why == ownership.ByTimer {
 			s.Queues.CountJobEvent(j, model.EventRetried)
 		}
 	}
-	if why != byTimer && why <= byNack {
-		c.PreferClient()
+	endsDelivery := why == ownership.ByTimer || why.IsCommand()
+	inPassing := endsDelivery && s.Queues.Follows(s.Table.View().Leader) && s.isGathered(h)
+	urgency := ownership.NoNeed
+	if c := s.Table.Copies(h); c != nil {
+		urgency = c.BeforeQueued(ownership.Requeue{Cause: why, From: j.State(), QueuedBefore: s.Table.Requeued(h), ForLeader: inPassing})
 	}
-	overdue := c != nil && c.WaitsForAnswer() // the retry clocks of the other holders are about to end too
 	q := s.Queues.PutInQueue(now, h, j)
 	s.reviewPassedExpiry(now, q, fx)
-	if why == byReturn {
+	if why == ownership.ByReturn {
 		s.Queues.CountEvent(q, model.EventReturned)
 	}
-	asked := c != nil && c.Asked() != table.AskNever
-	othersMayExpectIt := again || asked || why == byNack || why == byFreeNack
-	// A leader that is gathering would claim an element that is said to be queued here, though a consumer may get it first.
-	// So the others hear of that lease at once, and of the queue only if a client's command must reach them.
-	inPassing := why <= byNack && s.Queues.Follows(s.Table.View().Leader) && s.isGathered(h)
 	others := s.Table.Others(h)
 	switch {
-	case others.Empty(), inPassing && why == byTimer:
-	case why <= byNack && othersMayExpectIt:
-		s.sendQueued(h, others, why != byTimer, fx)
-	case why == byTakeover, why == byMove && s.Table.Requeued(h), why == byMove && overdue:
-		s.sendQueued(h, others, causedByNode, fx)
-	case why != byTimer:
+	case others.Empty():
+	case urgency == ownership.AtOnce:
+		s.sendQueued(h, others, why.IsCommand(), fx)
+	case urgency == ownership.Soon:
 		s.announceSoon(now, h)
 	}
-	if a != nil && why <= byNack {
+	if a != nil && endsDelivery {
 		s.Table.JournalStateAndAttributes(h, table.Awaited, fx)
 	} else {
 		s.Table.JournalState(h, table.Awaited, fx)
 	}
-	if why == byMove { // the caller goes on with endMove
+	if why == ownership.ByHandover { // the caller goes on with endMove
 		return true
 	}
 	s.serveWaiters(now, q, fx)
-	if inPassing && j.State() != jobstate.Queued {
+	if inPassing && j.State() != jobstate.Queued { // a leader that is gathering must hear of the lease at once
 		s.announce(now, others, h, fx)
 	}
 	return true

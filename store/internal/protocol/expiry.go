@@ -2,6 +2,7 @@ package protocol
 
 import (
 	"github.com/disqo/disqo/store/internal/jobstate"
+	"github.com/disqo/disqo/store/internal/ownership"
 	"github.com/disqo/disqo/store/internal/table"
 	"github.com/disqo/disqo/store/jobid"
 	"github.com/disqo/disqo/store/model"
@@ -102,14 +103,14 @@ func (s *Shard) reportsExpiry(h jobid.Handle) bool {
 	case c == nil || j.Retry() == 0:
 		return true
 	case j.State() == jobstate.Dead:
-	case j.State() == jobstate.Queued, j.State().In(jobstate.AnyBusy), c.Asked() == table.AskNever:
+	case j.State() == jobstate.Queued, j.State().In(jobstate.AnyBusy), c.Phase() == ownership.NeedNotAsk:
 		return true
-	case c.Node() != nodeset.Self && s.answers(c.Node()) && s.knowsWhere(h, c):
+	case c.Owner() != nodeset.Self && s.answers(c.Owner()) && s.Table.Confirmed(h).Has(c.Owner()):
 		return false
 	}
 	first := true
 	s.Table.Confirmed(h).Without(nodeset.Self).Each(func(n nodeset.Node) bool {
-		first = !s.answers(n) || !s.winsDraw(n, nodeset.Self, j.ID())
+		first = !s.answers(n) || !s.winsTie(n, nodeset.Self, j.ID())
 		return first
 	})
 	return first

@@ -13,7 +13,6 @@ const (
 	AckGrace         = ackGrace
 	AckSoon          = ackSoon
 	ArrivalTime      = arrivalTime
-	ByMove           = byMove
 	ClaimAgain       = claimAgain
 	CopiesFirst      = copiesFirst
 	CrashesAtOnce    = crashesAtOnce
@@ -23,17 +22,13 @@ const (
 	ExpiryPause      = expiryPause
 	HandOverMax      = handOverMax
 	KeptForAbsent    = keptForAbsent
-	LocateWait       = locateWait
 	LocationStep     = locationStep
-	MaxDeferrals     = maxDeferrals
 	MaxQueueEntries  = maxQueueEntries
 	MaxSchedules     = maxSchedules
-	OwnerRecheck     = ownerRecheck
 	PaceBurst        = paceBurst
 	PaceStep         = paceStep
 	PassBytes        = passBytes
 	PastElementsLast = pastElementsLast
-	RejoinTime       = rejoinTime
 	RelayFanout      = relayFanout
 	RepairMax        = repairMax
 	WatchRenew       = watchRenew
@@ -41,11 +36,11 @@ const (
 
 var (
 	AddClaimed      = (*Shard).addClaimed
-	Adopt           = (*Takeover).adopt
 	Announce        = (*Shard).announce
 	ChangeExpiry    = (*Shard).changeExpiry
+	CarryOut        = (*Shard).carryOut
+	Decision        = (*Shard).decision
 	Collect         = (*Shard).collect
-	DeferTo         = (*Shard).deferTo
 	DrainJob        = (*Leaving).drainJob
 	Drop            = (*Shard).drop
 	DropCopy        = (*Shard).dropCopy
@@ -58,7 +53,7 @@ var (
 	HandOverFirst   = (*Shard).handOverFirst
 	LearnHolders    = (*Shard).learnHolders
 	LeaveCopy       = (*Leaving).leaveCopy
-	MarkOwnerless   = (*Takeover).consider
+	MarkOwnerless   = (*Shard).noteOwnerless
 	Nack            = (*Shard).nack
 	NoteDemand      = (*Shard).noteDemand
 	OnDropped       = (*Shard).onDropped
@@ -85,7 +80,7 @@ var (
 	SweepList       = (*Shard).sweepList
 	TrimCopies      = (*Shard).trimCopies
 	WaitForPause    = (*Shard).waitForPause
-	WinsTie         = (*Shard).winsDraw
+	WinsTie         = (*Shard).winsTie
 )
 
 // Sizes has the number of entries in each table of this layer.

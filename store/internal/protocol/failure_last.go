@@ -4,6 +4,7 @@ import (
 	"fmt"
 
 	"github.com/disqo/disqo/store/internal/jobstate"
+	"github.com/disqo/disqo/store/internal/ownership"
 	"github.com/disqo/disqo/store/internal/table"
 	"github.com/disqo/disqo/store/jobid"
 	"github.com/disqo/disqo/store/model"
@@ -64,7 +65,7 @@ func (s *Shard) crash(now unit.Millis, h jobid.Handle, worker string, fx *model.
 	case f.Crashes > crashesAtOnce && s.Table.HistoryOf(h).Consumer == 0: // consumers with a name see the deliveries, and decide for themselves
 		s.postpone(now, h, unit.Millis(min(crashDelayMax, int64(1)<<min(f.Crashes-crashesAtOnce-1, 16))*1000), groupGoesOn, fx)
 	default:
-		s.enqueue(now, h, j, byFreeNack, fx)
+		s.enqueue(now, h, j, ownership.ByFreeNack, fx)
 	}
 	return true
 }
@@ -121,8 +122,8 @@ func (s *Shard) onLastFailure(from nodeset.Node, m *wire.LastFailure, fx *model.
 	switch c := s.Table.Copies(h); {
 	case s.Table.HandedOver(h): // also back to the sender, which keeps no copy of an at-most-once job
 		s.sendFailure(h, s.Table.Others(h), onceLogged, fx)
-	case c != nil && c.HandedOverTo(c.Node()):
-		s.sendFailure(h, nodeset.Of(c.Node()).Without(from), atOnce, fx)
+	case c != nil && c.HandedOverTo(c.Owner()):
+		s.sendFailure(h, nodeset.Of(c.Owner()).Without(from), atOnce, fx)
 	}
 }
 

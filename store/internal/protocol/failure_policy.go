@@ -76,7 +76,7 @@ func (s *Shard) hasUncountedDelivery(h jobid.Handle, j *table.Slot) bool {
 		return a.Uncounted()
 	}
 	c := s.Table.Copies(h)
-	leasedElsewhere := j.State() == jobstate.CopyLeased && c != nil && !c.Is(table.FlagUnclaimed)
+	leasedElsewhere := j.State() == jobstate.CopyLeased && c != nil && !c.IsUndelivered()
 	return j.State() == jobstate.Leased || leasedElsewhere
 }
 

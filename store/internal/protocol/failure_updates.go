@@ -4,6 +4,7 @@ import (
 	"cmp"
 
 	"github.com/disqo/disqo/store/internal/jobstate"
+	"github.com/disqo/disqo/store/internal/ownership"
 	"github.com/disqo/disqo/store/internal/queues"
 	"github.com/disqo/disqo/store/internal/table"
 	"github.com/disqo/disqo/store/jobid"
@@ -277,8 +278,7 @@ func (s *Shard) adoptGeneration(now unit.Millis, h jobid.Handle, from nodeset.No
 		s.forgetLocation(now, h, j, c)
 	}
 	if c != nil && wasKicked && j.IsActive() && j.Retry() > 0 {
-		// The sender knows better where the job is, but may have missed the last numbers of the earlier generation.
-		c.RestartNumbers(from, 0)
+		c.OnRevived(from)
 	}
 	if wasKicked {
 		s.catchUpOnExpiry(now, h, fx)
@@ -291,7 +291,7 @@ func (s *Shard) adoptGeneration(now unit.Millis, h jobid.Handle, from nodeset.No
 // other holders have extended its TTL for ONEXPIRE dead. With a shorter one here, this node would make it die again.
 func (s *Shard) catchUpOnExpiry(now unit.Millis, h jobid.Handle, fx *model.Effects) {
 	j := s.Table.Slot(h)
-	if s.Table.IsRejoining(now) && j.Expires() <= now+rejoinTime && s.keepsExpired(h, j, s.Queues.JobQueue(j).Rules()) {
+	if s.Table.IsRejoining(now) && j.Expires() <= now+ownership.RejoinTime && s.keepsExpired(h, j, s.Queues.JobQueue(j).Rules()) {
 		s.extendTTL(h, now+expiredKept, fx)
 	}
 }

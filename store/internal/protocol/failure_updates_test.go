@@ -156,7 +156,7 @@ func TestNackOfDeliveryByAnotherNode(t *testing.T) {
 	id, _ := m.Nodes[0].Add(spec)
 	m.Pass(100)
 	m.ExtraDelay = map[[2]int]unit.Millis{{1, 0}: 20_000, {0, 1}: 20_000}
-	m.Nodes[1].Apply(func(s *protocol.Shard) { protocol.MarkOwnerless(&s.Takeover, m.Now, s.Table.Handle(&id)) })
+	m.Nodes[1].Apply(func(s *protocol.Shard) { protocol.MarkOwnerless(s, m.Now, s.Table.Handle(&id)) })
 	m.Pass(7000)
 	require.Equal(t, []string{"queued", "queued"}, m.States(id), "they have not heard each other yet")
 	require.Equal(t, []string{"b"}, m.Nodes[1].Fetch("q", 1))

@@ -4,6 +4,7 @@ import (
 	"fmt"
 
 	"github.com/disqo/disqo/store/internal/jobstate"
+	"github.com/disqo/disqo/store/internal/ownership"
 	"github.com/disqo/disqo/store/internal/queues"
 	"github.com/disqo/disqo/store/internal/table"
 	"github.com/disqo/disqo/store/jobid"
@@ -89,9 +90,9 @@ func (s *Shard) nack(now unit.Millis, h jobid.Handle, how *Refusal, fx *model.Ef
 		s.postpone(now, h, unit.Millis(how.Delay*1000), restsGroup, fx)
 		return true
 	case how != nil && how.Free:
-		return s.enqueue(now, h, j, byFreeNack, fx)
+		return s.enqueue(now, h, j, ownership.ByFreeNack, fx)
 	case a == nil:
-		return s.enqueue(now, h, j, byNack, fx)
+		return s.enqueue(now, h, j, ownership.ByNack, fx)
 	}
 	tries := a.Tries() + 1
 	if a.CountFailure() {
@@ -102,11 +103,11 @@ func (s *Shard) nack(now unit.Millis, h jobid.Handle, how *Refusal, fx *model.Ef
 		wait = unit.Millis(how.Delay * 1000)
 	}
 	if wait == 0 && !a.Exhausted() {
-		return s.enqueue(now, h, j, byNack, fx)
+		return s.enqueue(now, h, j, ownership.ByNack, fx)
 	}
 	j.CountNack()
 	s.Queues.CountJobEvent(j, model.EventNacked)
-	s.Table.Copies(h).PreferClient()
+	s.Table.NoteCommand(h)
 	s.dieOrBackOff(now, h, wait, restsGroup, fx)
 	return true
 }
@@ -122,7 +123,7 @@ func (s *Shard) failDelivery(now unit.Millis, h jobid.Handle, j *table.Slot) {
 // postpone lets a job with attributes wait for some milliseconds, and counts no try.
 func (s *Shard) postpone(now unit.Millis, h jobid.Handle, wait unit.Millis, restsGroup bool, fx *model.Effects) {
 	s.Table.Attributes(h).DiscardTry()
-	s.Table.Copies(h).PreferClient()
+	s.Table.NoteCommand(h)
 	s.leaveTimeToRun(now, h, wait, fx)
 	s.backOff(now, h, wait, restsGroup, fx)
 }
@@ -145,17 +146,17 @@ func (s *Shard) timeIsUp(now unit.Millis, h jobid.Handle, j *table.Slot, fx *mod
 	if a.Uncounted() {
 		s.Table.AddToHistory(now, h, fx, table.CountTimeout)
 	}
-	if c := s.Table.Copies(h); c != nil && c.Is(table.FlagUnclaimed) && !a.Uncounted() {
-		s.enqueue(now, h, j, byTakeover, fx)
+	if c := s.Table.Copies(h); c != nil && c.IsUndelivered() && !a.Uncounted() {
+		s.enqueue(now, h, j, ownership.ByTakeover, fx)
 		return
 	}
 	if a == nil || !j.Returns() || planted.Is(planted.UncountedTry) || !a.CountFailure() {
-		s.enqueue(now, h, j, byTimer, fx)
+		s.enqueue(now, h, j, ownership.ByTimer, fx)
 		return
 	}
 	wait := s.Table.BackoffTime(a, a.Tries())
 	if wait == 0 && !a.Exhausted() {
-		s.enqueue(now, h, j, byTimer, fx)
+		s.enqueue(now, h, j, ownership.ByTimer, fx)
 		return
 	}
 	if a.Exhausted() {
@@ -164,16 +165,6 @@ func (s *Shard) timeIsUp(now unit.Millis, h jobid.Handle, j *table.Slot, fx *mod
 	j.CountRedelivery()
 	s.Queues.CountJobEvent(j, model.EventRetried)
 	s.dieOrBackOff(now, h, wait, groupGoesOn, fx)
-}
-
-// followDelivery notes whether the node that has a job has yet to count its delivery. If that node stops or fails, this one counts it.
-func (s *Shard) followDelivery(h jobid.Handle, m *announcement) {
-	a := s.Table.Attributes(h)
-	c := s.Table.Copies(h)
-	current := m.firstHand() || m.Number == c.Number()
-	if a != nil && m.Node == c.Node() && current {
-		a.NoteDelivery(m.uncounted, m.Attributes)
-	}
 }
 
 // dieOrBackOff handles a failed job that is not queued at once.
@@ -249,7 +240,7 @@ func (s *Shard) putBack(now unit.Millis, h jobid.Handle, fx *model.Effects) {
 	s.Queues.Revive(now, h)
 	s.renewTTL(now, h, fx)
 	s.Queues.CountJobEvent(j, model.EventKicked)
-	s.Table.Copies(h).PreferClient()
+	s.Table.NoteCommand(h)
 	q := s.Queues.PutInQueue(now, h, j)
 	s.reviewPassedExpiry(now, q, fx)
 	s.Table.JournalStateAndAttributes(h, table.Awaited, fx)

@@ -6,11 +6,12 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/disqo/disqo/store/internal/jobstate"
+	"github.com/disqo/disqo/store/internal/ownership"
 	"github.com/disqo/disqo/store/internal/protocol"
 	"github.com/disqo/disqo/store/internal/storetest"
-	"github.com/disqo/disqo/store/internal/table"
 	"github.com/disqo/disqo/store/model"
 	"github.com/disqo/disqo/store/nodeset"
+	"github.com/disqo/disqo/store/wire"
 )
 
 // A leaving node keeps an acknowledgement for a holder that is down, but not for one that is replaced.
@@ -52,7 +53,7 @@ func TestLocatingEndsWithoutAMuteHolder(t *testing.T) {
 	})
 	m.Run(1000)
 	require.Zero(t, m.CountInState(id, "queued"))
-	m.Run(3 * protocol.RejoinTime)
+	m.Run(3 * ownership.RejoinTime)
 	require.Equal(t, 1, m.CountInState(id, "queued"))
 }
 
@@ -84,7 +85,7 @@ func TestThawBesideAnEmptiedHolder(t *testing.T) {
 		s.Thaw(m.Now, model.AnyRetry)
 		protocol.SendCheck(s, s.Table.Handle(&id), nodeset.Of(n.NumberOf(2)), &n.Fx)
 	})
-	m.Run(3 * protocol.RejoinTime)
+	m.Run(3 * ownership.RejoinTime)
 	require.Equal(t, 1, m.CountInState(id, "queued"))
 }
 
@@ -112,10 +113,14 @@ func TestLocatingEndsDespiteAnOutdatedHolder(t *testing.T) {
 	t.Parallel()
 	m, id := jobInState(t, jobstate.Queued)
 	n := m.Nodes[0]
-	c := m.CopiesAt(id, 1)
-	c.NoteLocation(table.LocationQueued, m.Nodes[1].NumberOf(2), m.Now+60_000)
+	m.Nodes[1].Apply(func(s *protocol.Shard) {
+		third := m.Nodes[1].NumberOf(2)
+		outdated := wire.Location{ID: id, Node: third, Number: m.CopiesAt(id, 1).Number(), Left: 60_000}
+		m.CopiesAt(id, 1).OnSetAside()
+		protocol.OnQueued(s, m.Now, third, &wire.Queued{Location: outdated}, &m.Nodes[1].Fx)
+	})
 	n.Apply(func(s *protocol.Shard) { s.Thaw(m.Now, model.AnyRetry) })
-	m.Run(3 * protocol.RejoinTime)
+	m.Run(3 * ownership.RejoinTime)
 	m.RequireOneOwner(t, id, jobstate.Queued)
 }
 
@@ -125,8 +130,8 @@ func TestTakeoverAfterTheSenderOfACopyLeaves(t *testing.T) {
 	m, id := jobInState(t, jobstate.Queued)
 	for i := 1; i <= 2; i++ {
 		c := m.CopiesAt(id, i)
-		c.DoubtLocation()
-		c.PresumeOwner(m.Nodes[i].NumberOf(3 - i))
+		c.OnSetAside()
+		presumeOwner(c, m.Nodes[i].NumberOf(3-i))
 	}
 	m.Kill(0)
 	m.Run(500)

@@ -110,7 +110,7 @@ func (g *Gathering) Offer(now unit.Millis, cursor *model.Cursor, question *wire.
 			}
 		case s.reportBusy(now, h, leader, fx):
 			c := s.Table.Copies(h)
-			leaderHasIt := j.Retry() > 0 && question.Step == wire.AskMisplaced && c != nil && leader.Has(c.Node())
+			leaderHasIt := j.Retry() > 0 && question.Step == wire.AskMisplaced && c != nil && leader.Has(c.Owner())
 			if !leaderHasIt && s.shareWithLeader(h, fx) {
 				ids = append(ids, *j.ID())
 			}
@@ -163,21 +163,18 @@ func (g *Gathering) leaveToLeader(now unit.Millis, h jobid.Handle, fx *model.Eff
 	s := g.shard
 	j := s.Table.Slot(h)
 	leader := s.Table.View().Leader
-	queued := j.State() == jobstate.Queued
-	if queued {
+	queued := j.State() == jobstate.Queued || j.State() == jobstate.Locating
+	if j.State() == jobstate.Queued {
 		s.Queues.TakeFromQueue(now, h, j)
 	}
 	var newHolder bool
 	s.Queues.Reschedule(h, func() {
-		c := s.Table.AddCopies(h)
+		s.Table.AddCopies(h)
 		newHolder = s.Queues.SetHolders(h, s.Table.Holders(h).With(leader))
-		queued = queued || j.State() == jobstate.Locating
-		c.ForgetStandby()
-		j.BecomeCopy(jobstate.CopyQueued, now+j.RetryMillis())
-		c.NoteLocation(table.LocationQueued, leader, j.Due())
-		c.Unmark(table.FlagUnlocated)
-		c.Mark(table.FlagUnclaimed)
 	})
+	d := s.decision(now, h)
+	d.LeaveToLeader()
+	s.carryOut(h, &d, fx)
 	switch {
 	case newHolder:
 		s.Table.JournalStateAndHolders(h, table.NotAwaited, fx)
@@ -207,7 +204,7 @@ func (g *Gathering) Wanted(now unit.Millis, from nodeset.Node, ids, wanted []job
 			s.shareImport(h, from, fx)
 			s.Queues.AddHolders(h, nodeset.Of(from), fx)
 			if s.Table.Slot(h).LeaderServes() && !s.isGathered(h) {
-				s.Takeover.consider(now, h) // QueueElements passes it over, but the follower may have left it to this node
+				s.noteOwnerless(now, h) // QueueElements passes it over, but the follower may have left it to this node
 			}
 		}
 	}
@@ -247,15 +244,15 @@ func (g *Gathering) QueueElements(now unit.Millis, cursor *model.Cursor, stage w
 	for h := range s.Queues.WalkStage(stage, cursor) {
 		j := s.Table.Slot(h)
 		needed := g.isNeeded(now, h)
+		if needed && g.takeNeeded(now, h, fx) {
+			continue
+		}
 		switch {
-		case needed && s.isAbandoned(h) && !s.awaitsOwner(h):
-			s.Table.Copies(h).Mark(table.FlagUnclaimed)
-			s.timeIsUp(now, h, j, fx)
-		case needed && g.holdsUpStage(h, stage):
+		case needed && g.holdsUpStage(now, h, stage):
 			missing++
 		case !j.LeaderServes() || !s.Table.IsStandby(h) || j.State() == jobstate.SetAside:
 		case !s.isGathered(h) || j.MayBeLeased():
-			s.Takeover.considerIfOwnerGone(now, h)
+			s.checkOwner(now, h)
 		case s.dropIfExpired(now, h, fx):
 		default:
 			s.Queues.QueueGathered(now, h, j)
@@ -266,8 +263,7 @@ func (g *Gathering) QueueElements(now unit.Millis, cursor *model.Cursor, stage w
 }
 
 // isNeeded reports whether a new leader has only a copy of a job that belongs in its queue, and that no offer leaves to it: a job under
-// limits, or an element whose delay is over. If the owner has failed, the leader takes the job without asking its holders. Their offers have
-// named all leases and acknowledgements, and none of them delivers from that queue.
+// limits, or an element whose delay is over.
 func (g *Gathering) isNeeded(now unit.Millis, h jobid.Handle) bool {
 	s := g.shard
 	j := s.Table.Slot(h)
@@ -277,15 +273,25 @@ func (g *Gathering) isNeeded(now unit.Millis, h jobid.Handle) bool {
 	case j.State() != jobstate.CopyQueued, !s.Table.IsStandby(h), s.Table.IsRejoining(now), now >= j.Expires(), planted.Is(planted.NoTakeover):
 		return false
 	}
-	return !s.isHeldByPause(h)
+	d := s.decision(now, h)
+	return !d.IsHeldByPause()
+}
+
+// takeNeeded takes a needed job over if its owner has failed, and reports whether it has.
+func (g *Gathering) takeNeeded(now unit.Millis, h jobid.Handle, fx *model.Effects) bool {
+	d := g.shard.decision(now, h)
+	takes := d.OnNeededByLeader()
+	g.shard.carryOut(h, &d, fx)
+	return takes
 }
 
 // holdsUpStage reports whether a stage waits for a needed job. It does not for new ones, because some are always on their way from
 // followers. An owner without a link may be restarting or cut off, so only large queues wait for it.
-func (g *Gathering) holdsUpStage(h jobid.Handle, stage wire.Stage) bool {
+func (g *Gathering) holdsUpStage(now unit.Millis, h jobid.Handle, stage wire.Stage) bool {
 	s := g.shard
 	isNew := s.Table.FromClusterTime(s.Table.Slot(h).Created().Millis()) > s.Table.View().TookOverAt
-	delaysSmallQueues := stage.IsFirst() && s.awaitsOwner(h)
+	d := s.decision(now, h)
+	delaysSmallQueues := stage.IsFirst() && d.AwaitsOwner()
 	return !isNew && !delaysSmallQueues
 }
 
@@ -302,8 +308,14 @@ func (g *Gathering) needsHandover(h jobid.Handle) bool {
 	return !s.isGathered(h) || s.Table.Slot(h).WasDelivered() || planted.Is(planted.KeptMisplaced)
 }
 
-// knowsLimits reports whether a queue has limits, and another node has served it under them.
-func (g *Gathering) knowsLimits(node nodeset.Node, q *queues.Queue) bool {
-	revision, hasLed := g.leaderRules[node]
-	return hasLed && q.Limited() && q.Rules().Revision <= revision
+// absentThatKnow returns the absent nodes which know that the leader serves a queue: they have its mark, or have served it under its limits.
+func (g *Gathering) absentThatKnow(q *queues.Queue) (nodes nodeset.Set) {
+	for node := range g.shard.Table.View().Absent {
+		revision, hasLed := g.leaderRules[node]
+		knowsLimits := hasLed && q.Limited() && q.Rules().Revision <= revision
+		if knowsLimits || q.IsMarkedAt(node) {
+			nodes = nodes.With(node)
+		}
+	}
+	return nodes
 }

@@ -2,6 +2,7 @@ package protocol
 
 import (
 	"github.com/disqo/disqo/store/internal/jobstate"
+	"github.com/disqo/disqo/store/internal/ownership"
 	"github.com/disqo/disqo/store/internal/queues"
 	"github.com/disqo/disqo/store/internal/table"
 	"github.com/disqo/disqo/store/jobid"
@@ -68,7 +69,7 @@ func (p *Passing) shareJob(now unit.Millis, h jobid.Handle, fx *model.Effects) b
 	switch {
 	case j.State() == jobstate.Queued, j.State() == jobstate.CopyQueued, j.State() == jobstate.Acked, s.Table.Holders(h).Has(leader):
 		return false
-	case !j.IsOwn() && s.answers(s.Table.Copies(h).Node()), !s.shareWithLeader(h, fx):
+	case !j.IsOwn() && s.answers(s.Table.Copies(h).Owner()), !s.shareWithLeader(h, fx):
 		return false
 	}
 	s.copyToLeader(now, h, fx)
@@ -95,7 +96,7 @@ func (s *Shard) reportBusy(now unit.Millis, h jobid.Handle, leader nodeset.Set, 
 	if mayKnowMore && leader.In(s.Table.Holders(h)) {
 		s.sendUpdate(h, leader, fx)
 		if j.State() == jobstate.CopyQueued && s.isAnnouncedElsewhere(now, c) { // the leader may have heard of a lease, but not of its end
-			s.forwardLocation(now, h, c, leader, fx)
+			s.relayLocation(now, h, leader, fx)
 		}
 	}
 	switch {
@@ -103,9 +104,11 @@ func (s *Shard) reportBusy(now unit.Millis, h jobid.Handle, leader nodeset.Set, 
 		return false
 	case c == nil:
 	case j.IsBusy(now):
-		s.reannounceLease(now, h, c.Number(), leader, fx)
-	case c.Location() == table.LocationLeased && s.isAnnouncedElsewhere(now, c):
-		s.forwardLocation(now, h, c, leader, fx)
+		d := s.decision(now, h)
+		d.Reassert(c.Number(), leader)
+		s.carryOut(h, &d, fx)
+	case c.Location() == ownership.OnLease && s.isAnnouncedElsewhere(now, c):
+		s.relayLocation(now, h, leader, fx)
 	default:
 		return !s.isGathered(h) || !s.Table.IsStandby(h) || j.MayBeLeased()
 	}
@@ -114,7 +117,7 @@ func (s *Shard) reportBusy(now unit.Millis, h jobid.Handle, leader nodeset.Set, 
 
 // isAnnouncedElsewhere reports whether a valid announcement names another owner than this node or its leader.
 func (s *Shard) isAnnouncedElsewhere(now unit.Millis, c *table.Copies) bool {
-	return c.Location() != table.LocationUnknown && c.Node() != nodeset.Self && c.Node() != s.Table.View().Leader && c.Until() > now
+	return c.IsElsewhere(now) && c.Owner() != s.Table.View().Leader
 }
 
 // shareWithLeader makes the leader a holder of a job that it must not queue, and reports whether to offer the job.
@@ -177,11 +180,11 @@ func (s *Shard) inheritUnqueued(h jobid.Handle, holders nodeset.Set, fx *model.E
 		s.Queues.Reschedule(h, func() {
 			s.Table.BecomeSpent(h, s.Table.Slot(h))
 			c.Schedule(0)
-			c.SetOwn(table.LocationLeased)
+			c.OnInherited(ownership.OnLease)
 		})
 	case c.Handovers() == 0 && holders.Len() == 1:
 		s.takeBack(h)
-		s.Queues.Reschedule(h, func() { c.SetOwn(table.LocationUnknown) })
+		s.Queues.Reschedule(h, func() { c.OnInherited(ownership.Unknown) })
 	default:
 		return
 	}

@@ -6,6 +6,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/disqo/disqo/store/internal/ownership"
 	"github.com/disqo/disqo/store/internal/protocol"
 	"github.com/disqo/disqo/store/internal/storetest"
 	"github.com/disqo/disqo/store/internal/table"
@@ -342,7 +343,7 @@ func TestAnotherLeadersNackFreesNoSlot(t *testing.T) {
 		leader, id := takeOnlySlot(m)
 		other := leader.NumberOf(1)
 		leader.Apply(func(s *protocol.Shard) {
-			at := wire.Location{ID: id, Node: other, Number: s.Table.Copies(s.Table.Handle(&id)).Number() + 2*table.ClientWeight, Left: 1000}
+			at := wire.Location{ID: id, Node: other, Number: s.Table.Copies(s.Table.Handle(&id)).Number() + 2*ownership.ClientWeight, Left: 1000}
 			at.Counts.Nacks = 2
 			if backsOff {
 				protocol.OnLeased(s, m.Now, other, &wire.Leased{Location: at, BackingOff: true}, &leader.Fx)
@@ -365,7 +366,7 @@ func TestNackOfAnEarlierDeliveryFreesNoSlot(t *testing.T) {
 		require.Len(t, leader.Fetch("q", 1), 1)
 		other := leader.NumberOf(1)
 		leader.Apply(func(s *protocol.Shard) {
-			at := wire.Location{ID: id, Node: other, Number: s.Table.Copies(s.Table.Handle(&id)).Number() + table.ClientWeight, Left: 1000}
+			at := wire.Location{ID: id, Node: other, Number: s.Table.Copies(s.Table.Handle(&id)).Number() + ownership.ClientWeight, Left: 1000}
 			at.Counts.Nacks = 1
 			at.Counts.Redeliveries = redeliveries
 			protocol.OnLeased(s, m.Now, other, &wire.Leased{Location: at, BackingOff: true, ByClient: true}, &leader.Fx)

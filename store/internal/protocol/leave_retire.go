@@ -2,6 +2,7 @@ package protocol
 
 import (
 	"github.com/disqo/disqo/store/internal/jobstate"
+	"github.com/disqo/disqo/store/internal/ownership"
 	"github.com/disqo/disqo/store/internal/table"
 	"github.com/disqo/disqo/store/jobid"
 	"github.com/disqo/disqo/store/model"
@@ -102,13 +103,13 @@ func (l *Leaving) retireKept(now unit.Millis, h jobid.Handle, j *table.Slot, c *
 		return l.handOverToAny(now, h, fx)
 	case !j.IsActive() || c == nil:
 		return false
-	case c.Is(table.FlagHandingOver) && c.Location() == table.LocationQueued && c.Node() != nodeset.Self:
+	case c.Is(table.FlagHandingOver) && c.Location() == ownership.InQueue && c.Owner() != nodeset.Self:
 		wait := unit.Millis(drainWait)
-		if s.Table.View().Available().Has(c.Node()) { // its disk may be slow; if another node got the job too, both would deliver it
+		if s.Table.View().Available().Has(c.Owner()) { // its disk may be slow; if another node got the job too, both would deliver it
 			wait *= 5
 		}
 		if now-(c.Until()-j.RetryMillis()) > wait { // since handOver, within its jitter
-			s.noteRefusal(now, c.Node())
+			s.noteRefusal(now, c.Owner())
 			s.cancelHandover(now, h, 0, fx) // the next round gives it to another node
 		}
 		return true
@@ -116,8 +117,8 @@ func (l *Leaving) retireKept(now unit.Millis, h jobid.Handle, j *table.Slot, c *
 		return false
 	case j.IsBusy(now):
 		s.sendLeased(now, h, s.Table.Others(h), causedByNode, fx)
-	case c.Handovers() > 0 && c.Location() != table.LocationUnknown && c.Node() != nodeset.Self && c.Until() > now:
-		s.forwardLocation(now, h, c, s.Table.Others(h).Without(c.Node()), fx)
+	case c.Handovers() > 0 && c.IsElsewhere(now):
+		s.relayLocation(now, h, s.Table.Others(h).Without(c.Owner()), fx)
 	}
 	return false
 }

@@ -6,6 +6,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/disqo/disqo/store/internal/ownership"
 	"github.com/disqo/disqo/store/internal/protocol"
 	"github.com/disqo/disqo/store/internal/queues"
 	"github.com/disqo/disqo/store/internal/storetest"
@@ -62,7 +63,7 @@ func TestRetireTellsOfLeases(t *testing.T) {
 			n.Alive = true
 			storetest.RestartFromLog(n, model.Trust{Complete: true}, records...)
 		}
-		m.Pass(1500 + protocol.RejoinTime)
+		m.Pass(1500 + ownership.RejoinTime)
 		require.Equal(t, 1, m.CountInState(held, "queued"), "%v", m.States(held))
 		require.Equal(t, 1, m.CountInState(lone, "queued"), "%v", m.States(lone))
 	}

@@ -2,7 +2,6 @@ package protocol
 
 import (
 	"github.com/disqo/disqo/store/internal/jobstate"
-	"github.com/disqo/disqo/store/internal/table"
 	"github.com/disqo/disqo/store/jobid"
 	"github.com/disqo/disqo/store/model"
 	"github.com/disqo/disqo/store/nodeset"
@@ -99,8 +98,8 @@ func (l *Leaving) leaveCopy(now unit.Millis, h jobid.Handle, stay nodeset.Set, f
 	switch {
 	case j.IsBusy(now):
 		s.sendLeased(now, h, to, causedByNode, fx)
-	case j.IsActive() && c.Location() != table.LocationUnknown && c.Node() != nodeset.Self && c.Until() > now:
-		s.forwardLocation(now, h, c, to.Without(c.Node()), fx)
+	case j.IsActive() && c.IsElsewhere(now):
+		s.relayLocation(now, h, to.Without(c.Owner()), fx)
 	}
 	return true
 }

@@ -7,6 +7,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/disqo/disqo/store/internal/ownership"
 	"github.com/disqo/disqo/store/internal/protocol"
 	"github.com/disqo/disqo/store/internal/storetest"
 	"github.com/disqo/disqo/store/jobid"
@@ -284,7 +285,7 @@ func TestMoveWhileAnExternalNodeWaits(t *testing.T) {
 	m.Pass(5)
 	n := m.Nodes[1]
 	n.Apply(func(s *protocol.Shard) {
-		protocol.Enqueue(s, m.Now, s.Table.Handle(&id), s.Table.Slot(s.Table.Handle(&id)), protocol.ByMove, &n.Fx)
+		protocol.Enqueue(s, m.Now, s.Table.Handle(&id), s.Table.Slot(s.Table.Handle(&id)), ownership.ByHandover, &n.Fx)
 	})
 	m.Partition([]int{1}, []int{2})
 	require.True(t, n.Move("a", "b"))

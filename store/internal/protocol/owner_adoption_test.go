@@ -6,6 +6,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/disqo/disqo/store/internal/jobstate"
+	"github.com/disqo/disqo/store/internal/ownership"
 	"github.com/disqo/disqo/store/internal/protocol"
 	"github.com/disqo/disqo/store/internal/storetest"
 	"github.com/disqo/disqo/store/jobid"
@@ -42,7 +43,7 @@ func TestRestoredCopiesGetAnOwner(t *testing.T) {
 			storetest.RestartFromLog(n, model.Trust{Peers: true}, backup...)
 		}
 		m.Connect(0, 1, 2)
-		m.Run(protocol.RejoinTime + 3000)
+		m.Run(ownership.RejoinTime + 3000)
 		m.RequireOneOwner(t, id, state)
 	}
 }
@@ -67,7 +68,14 @@ func TestThawedOwnerObjectsToAnAdoption(t *testing.T) {
 	for _, state := range []jobstate.State{jobstate.Leased, jobstate.BackingOff} {
 		m, id := jobInState(t, state)
 		n := m.Nodes[1]
-		n.Apply(func(s *protocol.Shard) { protocol.Adopt(&s.Takeover, m.Now, s.Table.Handle(&id), &n.Fx) })
+		n.Apply(func(s *protocol.Shard) {
+			d := protocol.Decision(s, m.Now, s.Table.Handle(&id))
+			d.OnOwnerless()
+			d.OnTurn()
+			d.Actions = nil // the other holders hear no question
+			d.OnSilence(0)
+			protocol.CarryOut(s, s.Table.Handle(&id), &d, &n.Fx)
+		})
 		require.True(t, n.S.Table.Is(&id, state))
 		m.Run(500)
 		require.Equal(t, 0, m.RequireOneOwner(t, id, state))
@@ -78,8 +86,8 @@ func TestThawedOwnerObjectsToAnAdoption(t *testing.T) {
 func TestLeaseIsAdoptedWhenItsSupposedOwnerLeaves(t *testing.T) {
 	t.Parallel()
 	m, id := jobInState(t, jobstate.Leased)
-	m.CopiesAt(id, 2).PresumeOwner(m.Nodes[2].NumberOf(1))
-	m.CopiesAt(id, 1).PresumeOwner(m.Nodes[1].NumberOf(2))
+	presumeOwner(m.CopiesAt(id, 2), m.Nodes[2].NumberOf(1))
+	presumeOwner(m.CopiesAt(id, 1), m.Nodes[1].NumberOf(2))
 	m.Kill(0)
 	m.Run(500)
 	n := m.Nodes[1]

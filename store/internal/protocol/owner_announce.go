@@ -2,6 +2,7 @@ package protocol
 
 import (
 	"github.com/disqo/disqo/store/internal/jobstate"
+	"github.com/disqo/disqo/store/internal/ownership"
 	"github.com/disqo/disqo/store/internal/table"
 	"github.com/disqo/disqo/store/jobid"
 	"github.com/disqo/disqo/store/model"
@@ -126,19 +127,11 @@ func (s *Shard) announce(now unit.Millis, to nodeset.Set, h jobid.Handle, fx *mo
 	return true
 }
 
-// reannounceLease tells nodes that a consumer of this node still has a job, with a newer number than that of the announcement
-// that said otherwise.
-func (s *Shard) reannounceLease(now unit.Millis, h jobid.Handle, number uint32, to nodeset.Set, fx *model.Effects) {
+// relayLocation passes on the announcement of another node. The time since it came is taken off.
+func (s *Shard) relayLocation(now unit.Millis, h jobid.Handle, to nodeset.Set, fx *model.Effects) {
 	c := s.Table.Copies(h)
-	c.Observe(number)
-	c.NextNumber()
-	s.sendLeased(now, h, to, causedByNode, fx)
-}
-
-// forwardLocation passes on the announcement of another node. The time since it came is taken off.
-func (s *Shard) forwardLocation(now unit.Millis, h jobid.Handle, c *table.Copies, to nodeset.Set, fx *model.Effects) {
-	l := s.locationOf(h, c.Node(), c.Until()-now, s.Table.AttributesWithoutReason(h))
-	if c.Location() == table.LocationLeased {
+	l := s.locationOf(h, c.Owner(), c.Until()-now, s.Table.AttributesWithoutReason(h))
+	if c.Location() == ownership.OnLease {
 		backingOff := l.Left > s.Table.Slot(h).RetryMillis() || l.Attributes != nil && l.Attributes.WaitsElsewhere
 		s.send(to, &wire.Leased{Location: l, Holders: s.Table.Holders(h), BackingOff: backingOff, Uncounted: s.Table.Attributes(h).Uncounted()}, fx)
 	} else {

@@ -2,6 +2,7 @@ package protocol
 
 import (
 	"github.com/disqo/disqo/store/internal/jobstate"
+	"github.com/disqo/disqo/store/internal/ownership"
 	"github.com/disqo/disqo/store/internal/table"
 	"github.com/disqo/disqo/store/jobid"
 	"github.com/disqo/disqo/store/model"
@@ -69,11 +70,7 @@ func (s *Shard) MeetHolder(now unit.Millis, id *jobid.ID, node nodeset.Node, fx 
 // owns reports whether this node decides what a command does to a job. Each node that knows of its end does.
 func (s *Shard) owns(h jobid.Handle) bool {
 	j := s.Table.Slot(h)
-	if j.Retry() == 0 {
-		return j.IsOwn()
-	}
-	hasOneOwner := j.State() != jobstate.Dead
-	return j.IsOwn() && hasOneOwner || s.Table.Others(h).Empty()
+	return ownership.RunsCommands(j.State(), j.Retry() == 0, s.Table.Others(h).Empty())
 }
 
 // disown returns what a node says that does not own a job. h is 0 if it does not know the job.
@@ -93,7 +90,7 @@ func (s *Shard) disown(h jobid.Handle, t *wire.Target) (r wire.Result, hint node
 		hint = others.At(0)
 	case j.State() != jobstate.Dead:
 		r.Number = c.Number()
-		hint = c.Node()
+		hint = c.Owner()
 	}
 	r.Expects = hint != nodeset.Self && s.answers(hint)
 	return r, hint
@@ -173,7 +170,7 @@ func (s *Shard) endTiedLease(now unit.Millis, c *wire.Command, t *wire.Target, f
 	}
 	h := s.Table.Handle(&t.ID)
 	s.Table.AddToHistory(now, h, fx, table.UncountDelivery)
-	return s.enqueue(now, h, s.Table.Slot(h), byFreeNack, fx)
+	return s.enqueue(now, h, s.Table.Slot(h), ownership.ByFreeNack, fx)
 }
 
 // fitsMembers reports whether a command may name a member of a sorted set by its id. An operator can only delete one.

@@ -6,9 +6,9 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/disqo/disqo/store/internal/ownership"
 	"github.com/disqo/disqo/store/internal/protocol"
 	"github.com/disqo/disqo/store/internal/storetest"
-	"github.com/disqo/disqo/store/internal/table"
 	"github.com/disqo/disqo/store/jobid"
 	"github.com/disqo/disqo/store/model"
 	"github.com/disqo/disqo/store/nodeset"
@@ -103,7 +103,7 @@ func TestHoldersAskRightAfterEachOther(t *testing.T) {
 			h := s.Table.Handle(&id)
 			s.Queues.Reschedule(h, func() {
 				s.Table.Slot(h).Retime(m.Now + 1000 + 5*unit.Millis(i))
-				s.Table.Copies(h).PresumeOwner(nodeset.Self)
+				presumeOwner(s.Table.Copies(h), nodeset.Self)
 			})
 		}
 		m.Pass(900)
@@ -193,9 +193,9 @@ func TestOldAnswerDoesNotEndDeferral(t *testing.T) {
 		_ = s.Receive(m.Now, winner, wire.Wrap(&wire.WillQueue{ID: id, Number: 9}), &loser.Fx)
 		_ = s.Receive(m.Now, winner, wire.Wrap(&wire.Queued{Location: wire.Location{ID: id, Node: gone, Number: 9, Left: 1}}), &loser.Fx)
 	})
-	m.Pass(2*table.AskAllBefore + 100)
+	m.Pass(2*ownership.AskAllBefore + 100)
 	require.Equal(t, "active", m.States(id)[loser.Num])
-	m.Pass(table.DeferMax)
+	m.Pass(ownership.YieldMax)
 	require.Equal(t, "queued", m.States(id)[loser.Num])
 }
 
@@ -213,7 +213,7 @@ func TestFreeNackEndsLeaseElsewhere(t *testing.T) {
 	m.Pass(10)
 	require.Equal(t, []string{"active", "queued"}, m.States(id))
 	s := m.Nodes[0].S
-	require.NotEqual(t, nodeset.Node(nodeset.Self), s.Table.Copies(s.Table.Handle(&id)).Node(), "the lease goes on")
+	require.NotEqual(t, nodeset.Node(nodeset.Self), s.Table.Copies(s.Table.Handle(&id)).Owner(), "the lease goes on")
 }
 
 // The node that delivered a job is away when its consumer gives it back. It must not go on with the lease.
@@ -308,14 +308,14 @@ func TestQuestionAtTheEndOfADeferral(t *testing.T) {
 		b := m.Nodes[2]
 		h := a.S.Table.Handle(&id)
 		a.S.Queues.Reschedule(h, func() {
-			a.S.Table.Copies(h).SetAsked(table.AskedAll)
-			a.S.Table.Slot(h).Retime(m.Now + table.AskAllBefore)
+			setAsked(a.S.Table.Copies(h), ownership.AskedAll)
+			a.S.Table.Slot(h).Retime(m.Now + ownership.AskAllBefore)
 		})
 		for other := range a.S.Table.Others(h).Without(2).Each {
-			protocol.DeferTo(a.S, m.Now, h, other)
+			a.Apply(func(s *protocol.Shard) { _ = s.Receive(m.Now, other, wire.Wrap(&wire.WillQueue{ID: id}), &a.Fx) })
 		}
 		h = b.S.Table.Handle(&id)
-		b.S.Queues.Reschedule(h, func() { b.S.Table.Slot(h).Retime(m.Now + table.AskOneBefore + late) })
+		b.S.Queues.Reschedule(h, func() { b.S.Table.Slot(h).Retime(m.Now + ownership.AskOwnerBefore + late) })
 		for range 400 {
 			m.Pass(10)
 			require.LessOrEqual(t, m.CountInState(id, "queued"), 1, "seed %d", seed)
@@ -341,15 +341,15 @@ func TestDeferralAfterALongPause(t *testing.T) {
 	for !loser.S.Table.Copies(loser.S.Table.Handle(&id)).WaitsForAnswer() {
 		m.Pass(10)
 	}
-	for round := range 3 * protocol.MaxDeferrals {
-		if round == 3*protocol.MaxDeferrals-1 {
+	for round := range 3 * ownership.MaxYields {
+		if round == 3*ownership.MaxYields-1 {
 			loser.Apply(func(s *protocol.Shard) { require.NoError(t, s.SetPause(m.Now, []byte("q"), 0, false, &loser.Fx)) })
 		}
 		loser.Apply(func(s *protocol.Shard) {
 			_ = s.Receive(m.Now, 2, wire.Wrap(&wire.WillQueue{ID: id, Number: 9}), &loser.Fx)
 		})
-		require.GreaterOrEqual(t, loser.Get(id).NextQueue, m.Now+3*table.AskAllBefore, "round %d", round)
-		m.Pass(2 * table.AskAllBefore)
+		require.GreaterOrEqual(t, loser.Get(id).NextQueue, m.Now+3*ownership.AskAllBefore, "round %d", round)
+		m.Pass(2 * ownership.AskAllBefore)
 	}
 }
 
@@ -419,14 +419,14 @@ func hasAskedOne(n *storetest.Node, id jobid.ID, left unit.Millis) {
 	h := n.S.Table.Handle(&id)
 	s.Queues.Reschedule(h, func() {
 		s.Table.Slot(h).Retime(n.Mesh.Now + left)
-		s.Table.Copies(h).SetAsked(table.AskedOne)
+		setAsked(s.Table.Copies(h), ownership.AskedOwner)
 	})
 }
 
 // The winner of a draw has been waiting for the owner, so its turn comes long after the loser's question.
 func TestWinnerOfATieAsksAgainInItsTurn(t *testing.T) {
 	t.Parallel()
-	for left := unit.Millis(300); left <= table.AskOneBefore+protocol.OwnerRecheck; left += 20 {
+	for left := unit.Millis(300); left <= ownership.AskOwnerBefore+ownership.OwnerRecheck; left += 20 {
 		m, id, winner, loser := rivals(t)
 		m.ExtraDelay = map[[2]int]unit.Millis{{1, 2}: 40, {2, 1}: 40}
 		hasAskedOne(loser, id, 300)
@@ -449,17 +449,16 @@ func TestDeferralAfterWaitingForTheOwner(t *testing.T) {
 	ask := func(s *protocol.Shard) {
 		_ = s.Receive(m.Now, loser.NumberOf(winner.Num), wire.Wrap(&wire.WillQueue{ID: id, Number: 9}), &loser.Fx)
 	}
-	for range 3 * protocol.MaxDeferrals {
+	for range 3 * ownership.MaxYields {
 		loser.Apply(ask)
-		m.Pass(2 * table.AskAllBefore)
+		m.Pass(2 * ownership.AskAllBefore)
 	}
 	m.UpdateViews()
-	for range protocol.MaxDeferrals - 1 {
+	for range ownership.MaxYields - 1 {
 		loser.Apply(ask)
-		m.Pass(2 * table.AskAllBefore)
+		m.Pass(2 * ownership.AskAllBefore)
 		require.Equal(t, "active", m.States(id)[loser.Num])
 	}
 }
 
 // setNumber changes the number of the latest announcement that a node knows.
-func setNumber(c *table.Copies, number uint32) { c.RestartNumbers(c.Node(), number) }

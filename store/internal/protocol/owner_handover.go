@@ -4,6 +4,7 @@ import (
 	"errors"
 
 	"github.com/disqo/disqo/store/internal/jobstate"
+	"github.com/disqo/disqo/store/internal/ownership"
 	"github.com/disqo/disqo/store/internal/table"
 	"github.com/disqo/disqo/store/jobid"
 	"github.com/disqo/disqo/store/model"
@@ -13,6 +14,7 @@ import (
 )
 
 // A handover moves a queued job to another node (YOURJOB): for its consumers, after a KICKJOB of its client, or because this node stops.
+// ownership/handover.go has the rules.
 
 // handOver gives a queued job to a node. This node keeps an at-least-once job as a copy. It never queues an at-most-once
 // job again, unless the other node answers that it did not take it.
@@ -47,23 +49,21 @@ func (s *Shard) transfer(now unit.Millis, h jobid.Handle, to nodeset.Node, unask
 		c = s.Table.AddCopies(h)
 		s.Queues.SetHolders(h, s.Table.Holders(h).With(to))
 		c.NoteGiven(to)
-		c.CountHandover()
 		if !c.Is(table.FlagSpreading) {
 			s.Queues.Confirm(h, to)
 		}
 		if j.Retry() == 0 {
 			s.Table.BecomeMoved(now, h)
-		} else {
-			j.BecomeCopy(jobstate.CopyQueued, now+j.RetryMillis()+s.Table.Jitter())
-			c.SetOwn(table.LocationQueued)
-			c.NoteLocation(c.Location(), to, j.Due())
 		}
 	})
+	d := s.decision(now, h)
+	d.HandOver(to)
+	s.carryOut(h, &d, fx)
 	s.Table.JournalStateAndHolders(h, j.Retry() == 0, fx)
 	s.sendHandover(now, h, to, holdsCopy, unasked, queuedAt, fx)
 	if s.Table.View().IsStopping() && j.Retry() > 0 {
 		c.Mark(table.FlagHandingOver)
-		s.forwardLocation(now, h, c, s.Table.Others(h).Without(to), fx) // they would ask this node, which is about to stop
+		s.relayLocation(now, h, s.Table.Others(h).Without(to), fx) // they would ask this node, which is about to stop
 	}
 }
 
@@ -104,14 +104,10 @@ func (s *Shard) onRefused(now unit.Millis, from nodeset.Node, m *wire.Refused, f
 		return
 	}
 	j := s.Table.Slot(h)
-	c := s.Table.Copies(h)
-	if c == nil || j.State() == jobstate.Acked {
+	if s.Table.Copies(h) == nil || j.State() == jobstate.Acked {
 		return
 	}
-	moved := s.Table.HandedOver(h)
-	givenAgain := m.Number != 0 && model.Later(c.Number(), m.Number) // by a holder that has taken the job over meanwhile
-	stillThere := c.QueuedAt(from) && !givenAgain
-	if latest := c.Handovers() == m.Handover && j.IsActive() && (moved || stillThere); !latest {
+	if d := s.decision(now, h); !d.IsRefused(ownership.Refusal{From: from, Handover: m.Handover, Number: m.Number}) {
 		if j.Retry() > 0 && !m.HoldsCopy { // handOver has counted it as a copy; a later one may be on its way
 			s.hasNone(now, h, from, copyMayFollow, fx)
 		}
@@ -123,7 +119,7 @@ func (s *Shard) onRefused(now unit.Millis, from nodeset.Node, m *wire.Refused, f
 	if s.Queues.Follows(from) && s.Queues.UsedAsList(s.Queues.JobQueue(j)) {
 		s.Passing.noteRefusal(now)
 	}
-	if moved {
+	if s.Table.HandedOver(h) {
 		s.takeBack(h)
 	}
 	if !m.HoldsCopy {
@@ -238,12 +234,11 @@ func (s *Shard) takeJob(now unit.Millis, from nodeset.Node, m *wire.YourJob, fx 
 	return nil
 }
 
-// leaveTo is called when this node has refused a job that another one gave. The job goes back there. If this node holds
-// a copy, it may have asked where the job is, and would get no answer, because the other node gave it away.
-func (s *Shard) leaveTo(now unit.Millis, from nodeset.Node, m *wire.Copy, fx *model.Effects) {
+// leaveTo is called when this node has refused a job, which goes back to its giver.
+func (s *Shard) leaveTo(now unit.Millis, giver nodeset.Node, m *wire.Copy, fx *model.Effects) {
 	if m.Job.Retry > 0 {
-		there := &wire.Location{ID: m.ID, Node: from, Number: m.Number, Left: unit.Millis(m.Job.Retry) * 1000, Counts: m.Counts}
-		s.receiveLocation(now, &announcement{Location: there, from: from, kind: table.LocationQueued, holders: m.Holders}, fx)
+		back := ownership.BackAtGiver(giver, m.Number, unit.Millis(m.Job.Retry)*1000, m.Counts)
+		s.receiveLocation(now, &announcement{Announcement: back, message: &wire.Location{ID: m.ID}, holders: m.Holders}, fx)
 	}
 }
 
@@ -256,28 +251,20 @@ func (s *Shard) takeKnownJob(now unit.Millis, h jobid.Handle, from nodeset.Node,
 	}
 	if j.Retry() > 0 {
 		s.learnHolders(h, from, m.Holders.With(nodeset.Self), fx)
-		s.Table.Copies(h).Observe(m.Number)
 		j.RaiseCounts(m.Counts)
 	}
-	c := s.Table.Copies(h)
-	switch {
-	case !j.IsActive():
-		return false
-	case j.Retry() == 0:
-		if !s.Table.HandedOver(h) {
-			return false
-		}
-		s.takeBack(h)
-		s.Queues.SetHolders(h, nodeset.Of(nodeset.Self))
-	case s.keepsLease(now, h, m.Number):
-		s.reannounceLease(now, h, m.Number, nodeset.Of(from), fx)
-		return false
-	case s.overtaken(now, c, from, m.Number):
-		s.forwardLocation(now, h, c, nodeset.Of(from), fx)
+	d := s.decision(now, h)
+	queue := d.OnHandover(from, m.Number)
+	s.carryOut(h, &d, fx)
+	if !queue {
 		return false
 	}
+	if j.Retry() == 0 {
+		s.takeBack(h)
+		s.Queues.SetHolders(h, nodeset.Of(nodeset.Self))
+	}
 	s.Queues.CountSupplied(now, j, from)
-	return s.enqueue(now, h, j, byMove, fx)
+	return s.enqueue(now, h, j, ownership.ByHandover, fx)
 }
 
 // cancelHandover queues a job again that was given to a node that has refused it, or has not answered.
@@ -285,6 +272,6 @@ func (s *Shard) cancelHandover(now unit.Millis, h jobid.Handle, queuedAt unit.Mi
 	s.Table.Copies(h).Unmark(table.FlagHandingOver)
 	j := s.Table.Slot(h)
 	s.Queues.JobQueue(j).CountArrival(j)
-	s.enqueue(now, h, j, byMove, fx)
+	s.enqueue(now, h, j, ownership.ByHandover, fx)
 	s.endMove(now, j.ID(), queuedAt, fx)
 }

@@ -5,6 +5,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/disqo/disqo/store/internal/ownership"
 	"github.com/disqo/disqo/store/internal/protocol"
 	"github.com/disqo/disqo/store/internal/storetest"
 	"github.com/disqo/disqo/store/jobid"
@@ -249,7 +250,7 @@ func TestOneNodeMayQueueWhatAllLocate(t *testing.T) {
 	require.Equal(t, 1, ask(1))
 	require.Equal(t, 1, ask(1))
 	require.Equal(t, 0, ask(2))
-	m.Now += protocol.LocateWait
+	m.Now += ownership.LocateWait
 	require.Equal(t, 1, ask(2))
 }
 

@@ -8,9 +8,9 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/disqo/disqo/store/internal/jobstate"
+	"github.com/disqo/disqo/store/internal/ownership"
 	"github.com/disqo/disqo/store/internal/protocol"
 	"github.com/disqo/disqo/store/internal/storetest"
-	"github.com/disqo/disqo/store/internal/table"
 	"github.com/disqo/disqo/store/jobid"
 	"github.com/disqo/disqo/store/model"
 	"github.com/disqo/disqo/store/nodeset"
@@ -36,11 +36,11 @@ func TestMoveThereAndBack(t *testing.T) {
 	require.Equal(t, []string{"active", "active", "active"}, m.States(id))
 	c := m.CopiesAt(id, 0)
 	who, _ := storetest.MeshIndex{Mesh: m, Self: 0}.Number(m.Nodes[2].ID)
-	require.Equal(t, who, c.Node())
+	require.Equal(t, who, c.Owner())
 	require.Greater(t, c.Until(), back+1700)
 	m.AskLocation(id, 0, 2) // node 2 does not know yet that it gets the job back
 	m.Pass(2)
-	require.Equal(t, who, c.Node())
+	require.Equal(t, who, c.Owner())
 	m.Pass(300)
 	require.Equal(t, []string{"active", "active", "queued"}, m.States(id))
 }
@@ -111,8 +111,7 @@ func forgetLocations(m *storetest.Mesh, id jobid.ID) {
 				s.Queues.Dequeue(m.Now, &id, &n.Fx)
 			}
 			s.Table.StopTimer(s.Table.Slot(h))
-			c.DoubtLocation()
-			c.SetAsked(table.AskedNobody)
+			c.OnSetAside()
 			j.Retime(m.Now + 1000)
 			s.Table.StartTimer(h, s.Table.Slot(h))
 		})
@@ -242,8 +241,8 @@ func TestDeferringHolderStillAsksAll(t *testing.T) {
 		knows := func(node, of int) {
 			c := m.CopiesAt(id, node)
 			owner, _ := m.Nodes[node].S.Table.Limits().Nodes.Number(m.Nodes[of].ID)
-			c.PresumeOwner(owner)
-			c.DoubtLocation()
+			presumeOwner(c, owner)
+			c.OnSetAside()
 		}
 		knows(first, second)
 		knows(second, to)
@@ -304,13 +303,13 @@ func TestHoldersThatWaitedTakeTurns(t *testing.T) {
 		s := m.Nodes[i].S
 		h := s.Table.Handle(&id)
 		s.Queues.Reschedule(h, func() {
-			s.Table.Copies(h).SetAsked(table.AskedAll)
-			s.Table.Slot(h).Retime(m.Now + table.AskAllBefore)
+			setAsked(s.Table.Copies(h), ownership.AskedAll)
+			s.Table.Slot(h).Retime(m.Now + ownership.AskAllBefore)
 		})
 		m.AskLocation(id, winner, i)
 		m.Nodes[i].Block("q")
 	}
-	m.Pass(table.DeferMax + 100)
+	m.Pass(ownership.YieldMax + 100)
 	delivered := 0
 	for _, n := range m.Nodes {
 		if n.S.Table.Slot(n.S.Table.Handle(&id)).WasDelivered() {

@@ -2,48 +2,25 @@ package protocol
 
 import (
 	"container/heap"
-	"encoding/binary"
 	"math"
 	"slices"
 
-	"github.com/disqo/disqo/store/internal/jobstate"
+	"github.com/disqo/disqo/store/internal/ownership"
 	"github.com/disqo/disqo/store/internal/queues"
-	"github.com/disqo/disqo/store/internal/table"
 	"github.com/disqo/disqo/store/jobid"
 	"github.com/disqo/disqo/store/model"
 	"github.com/disqo/disqo/store/nodeset"
-	"github.com/disqo/disqo/store/planted"
 	"github.com/disqo/disqo/store/unit"
 )
 
-// Takeover finds a new owner for the jobs that have none. A job is ownerless if the node that had it is gone (View.Gone), has been absent
-// for the job's RETRY, has restarted, or says that it does not have it.
+// Takeover sets the order and the pace in which ownerless jobs are taken over. ownership/takeover.go has the rules for each job.
 //
 // It guarantees:
 //
-//   - An ownerless job gets an owner as long as one of its holders lives, and the jobs of a queue keep their order.
-//   - No job is queued before the end of its delay, or of a lease that this node has heard of.
-//   - All holders are asked first. So a job is delivered twice only if its owner lives, but does not answer in time.
+//   - An ownerless job gets its turn as long as this node runs, and the jobs of a queue keep their order.
+//   - A job for which another holder is the first successor waits for as long as that one makes progress.
 //
-// Ownerless jobs stand in a line for each queue, and the node sets the pace. Each job has its own phase, in table.Copies.Asked:
-//
-//	          consider           Ask            Complete, 250 ms later
-//	due:      --------> InLine  -----> AskedAll ----------------------> queued here
-//	not due:  --------> ToAdopt -----> Adopting ----------------------> owned here, in the same state (owner_adoption.go)
-//
-// An announcement from an owner ends the takeover of its job in any phase. If the last owner can be reached, only it may say that it still
-// has the job (namesDoubtedOwner).
-//
-// The main race is between two holders that notice the loss at the same time. The first successor goes ahead, and it is the same node for
-// all jobs of a queue with the same holders, so a backlog stays together. The others wait for as long as it makes progress:
-//
-//	          B, the first successor         C
-//	          A is gone: the job is in line  A is gone: the job is in the backup line
-//	0 ms      WILLQUEUE  ----------------->  has no claim, so it is silent
-//	250 ms    queues the job
-//	          QUEUED  -------------------->  the job leaves the line; the others wait for another second
-//
-// If B makes no progress for a second, C asks. If both ask at once, the loser of the draw waits; see owner_questions.go.
+// Each queue has a line. Ask gives the next jobs their turn, and Complete queues or adopts them if no holder has objected.
 type Takeover struct {
 	shard *Shard
 
@@ -107,76 +84,22 @@ func (l *ownerlessJobs) Pop() any {
 // Find is called when nodes are gone or have restarted. No message of the restarted nodes may have been received yet.
 func (t *Takeover) Find(now unit.Millis, cursor *model.Cursor, restarted nodeset.Set) {
 	s := t.shard
-	present := s.Table.View().Known.Minus(s.Table.View().Gone).Minus(restarted)
 	for h := range s.Table.Walk(cursor) {
-		leaderClaims := s.isGathered(h) && !s.Table.Slot(h).MayBeLeased()
-		if !s.Table.IsStandby(h) || leaderClaims {
-			continue
-		}
-		switch c := s.Table.Copies(h); {
-		case c.Asked() == table.InLine && c.Is(table.FlagInherited), planted.Is(planted.NoTakeover):
-		case c.Node() != nodeset.Self && !present.Has(c.Node()), s.isOverdue(h), c.AwaitsAdoption(), !s.knowsWhere(h, c) && !s.Table.Others(h).In(present):
-			t.consider(now, h)
-		case s.Table.Slot(h).State() == jobstate.Locating && s.Table.Others(h).Empty(): // no holder is left to answer
-			t.consider(now, h)
+		if s.Table.IsStandby(h) {
+			d := s.decision(now, h)
+			d.OnNodesLost(restarted)
+			s.carryOut(h, &d, nil)
 		}
 	}
 }
 
-// considerIfOwnerGone is called when a message says where a job is. Its sender may have died since.
-func (t *Takeover) considerIfOwnerGone(now unit.Millis, h jobid.Handle) {
-	s := t.shard
-	c := s.Table.Copies(h)
-	if c == nil || planted.Is(planted.NoTakeover) {
-		return
-	}
-	if s.Table.View().Gone.Has(c.Node()) || s.isOverdue(h) {
-		t.consider(now, h)
-	}
-}
-
-// consider is called when a job may be at no node.
-//
-// Invariant: a job is not queued before the end of its delay, or of a lease that this node has heard of.
-func (t *Takeover) consider(now unit.Millis, h jobid.Handle) {
-	s := t.shard
-	if !s.Table.IsStandby(h) {
-		return
-	}
-	c := s.Table.Copies(h)
-	successor := t.isFirstSuccessor(h)
-	if c.Asked() == table.InLine && !successor {
-		return
-	}
-	j := s.Table.Slot(h)
-	before := c.Asked()
-	mayHaveMissedOwner := c.Node() == nodeset.Self // since its start, this node has heard nothing
-	leased := j.MayBeLeased() && !planted.Is(planted.HastyTakeover)
-	s.Queues.Reschedule(h, func() {
-		if successor && !mayHaveMissedOwner {
-			c.Mark(table.FlagInherited)
-		}
-		switch {
-		case c.WaitsForAnswer():
-		case leased, j.State() == jobstate.CopyDelayed:
-			if before != table.Adopting {
-				c.SetAsked(table.ToAdopt)
-			}
-		default:
-			c.SetAsked(table.InLine)
-			c.Mark(table.FlagUnclaimed)
-		}
-	})
-	getsInLine := c.Asked() == table.InLine || c.Asked() == table.ToAdopt && (successor || before != table.ToAdopt)
-	if !getsInLine {
-		return
-	}
-	line := t.lineOf(j.Queue())
-	job := t.placeInLine(h)
-	if successor {
-		heap.Push(&line.own, job)
+// join puts an ownerless job in line. first says that this node need not wait for another holder.
+func (t *Takeover) join(now unit.Millis, h jobid.Handle, first bool) {
+	line := t.lineOf(t.shard.Table.Slot(h).Queue())
+	if first {
+		heap.Push(&line.own, t.placeInLine(h))
 	} else {
-		line.addBackup(now, job)
+		line.addBackup(now, t.placeInLine(h))
 	}
 }
 
@@ -187,25 +110,6 @@ func (t *Takeover) placeInLine(h jobid.Handle) ownerlessJob {
 		return ownerlessJob{s.Table.PlaceOf(h), math.MaxUint32, h}
 	}
 	return ownerlessJob{s.Table.PlaceOf(h), s.Table.Priority(h), h}
-}
-
-// isFirstSuccessor reports whether this node is the first to take over a job. For all jobs of a queue the holders rank the same, so
-// that the jobs stay together.
-func (t *Takeover) isFirstSuccessor(h jobid.Handle) bool {
-	s := t.shard
-	hash := uint64(s.Table.Slot(h).ID().Hash())
-	rank := func(node nodeset.Node) uint64 {
-		id := s.Table.Limits().Nodes.ID(node)
-		return table.Mix(binary.LittleEndian.Uint64(id[:]) ^ binary.LittleEndian.Uint64(id[12:]) + hash)
-	}
-	own := rank(nodeset.Self)
-	first := true
-	rivals := s.Table.Confirmed(h).And(s.Table.View().Available().Or(s.Table.View().Congested)).Without(s.Table.Copies(h).Node())
-	rivals.Each(func(node nodeset.Node) bool {
-		first = !s.Table.View().IsLeaving() && own > rank(node)
-		return first
-	})
-	return first
 }
 
 // lineOf returns the line of a queue. It makes one if there is none.
@@ -229,16 +133,16 @@ func (l *ownerlessLine) addBackup(now unit.Millis, job ownerlessJob) {
 	heap.Push(&l.backup, job)
 }
 
-// isAt reports whether the job of an entry is still there, and how far this node is with asking is as given.
-func (t *Takeover) isAt(job ownerlessJob, stage table.Asked) bool {
+// stands reports whether the job of an entry is still there, and waits for another node or for its retry clock.
+func (t *Takeover) stands(job ownerlessJob) bool {
 	s := t.shard
 	same := s.Table.InUse(job.h) && s.Table.Slot(job.h).Created() <= job.place && job.place <= s.Table.PlaceOf(job.h) // it may have yielded since
-	return same && s.Table.IsStandby(job.h) && s.Table.Copies(job.h).Asked() == stage
+	return same && s.Table.IsStandby(job.h)
 }
 
 // awaitsTurn reports whether the job of an entry is still in line.
 func (t *Takeover) awaitsTurn(job ownerlessJob) bool {
-	return t.isAt(job, table.InLine) || t.isAt(job, table.ToAdopt)
+	return t.stands(job) && t.shard.Table.Copies(job.h).IsInLine()
 }
 
 // IsBusy reports whether Ask or Complete may have something to do.
@@ -266,7 +170,9 @@ func (t *Takeover) Ask(now unit.Millis, n int, fx *model.Effects) (asked int, mo
 			if !ok {
 				break
 			}
-			t.askHolders(now, job, fx)
+			d := s.decision(now, job.h)
+			d.OnTurn()
+			s.carryOut(job.h, &d, fx)
 			asked++
 		}
 		t.lines = t.lines[1:]
@@ -287,10 +193,10 @@ func (t *Takeover) nextInLine(now unit.Millis, l *ownerlessLine, skips *int) (jo
 		if !t.awaitsTurn(job) {
 			continue
 		}
-		if c := s.Table.Copies(job.h); !s.knowsWhere(job.h, c) || s.isAbandoned(job.h) {
+		if d := s.decision(now, job.h); !d.OwnerMayBeBack() {
 			return job, true
 		}
-		l.addBackup(now, job) // the node is back, and may still have the job
+		l.addBackup(now, job)
 	}
 	for ; len(l.backup) > 0 && *skips > 0; *skips-- {
 		if t.awaitsTurn(l.backup[0]) {
@@ -305,36 +211,16 @@ func (t *Takeover) nextInLine(now unit.Millis, l *ownerlessLine, skips *int) (jo
 	return job, false
 }
 
-// askHolders asks all holders whether they have an ownerless job.
-func (t *Takeover) askHolders(now unit.Millis, job ownerlessJob, fx *model.Effects) {
-	s := t.shard
-	j := s.Table.Slot(job.h)
-	c := s.Table.Copies(job.h)
-	if c.Asked() == table.ToAdopt && !j.IsWorthAdopting(now) {
-		return
-	}
-	s.Queues.Reschedule(job.h, func() {
-		if c.Asked() == table.ToAdopt {
-			c.SetAsked(table.Adopting)
-		} else {
-			j.Retime(now + table.AskOneBefore)
-			c.SetAsked(table.AskedAll)
-		}
-	})
-	c.SetDeferrals(0)
-	if j.State() != jobstate.CopyDelayed { // its owner might answer QUEUED, which would end the delay here; it objects in onDelayed instead
-		m := s.question(job.h)
-		m.Takeover = true
-		s.send(s.Table.Others(job.h).Minus(s.Table.View().Gone), m, fx)
-	}
-	t.questions = append(t.questions, askedJob{job, now + table.AskOneBefore})
+// awaitSilence gives the holders of a job time to answer.
+func (t *Takeover) awaitSilence(now unit.Millis, h jobid.Handle) {
+	t.questions = append(t.questions, askedJob{t.placeInLine(h), now + ownership.AskOwnerBefore})
 }
 
 // Complete queues or adopts up to n ownerless jobs about which no holder has said anything in time. Their timers would do that a
 // little later, but not in their order. more says that further ones are due.
 func (t *Takeover) Complete(now unit.Millis, n int, fx *model.Effects) (more bool) {
 	s := t.shard
-	due := slices.IndexFunc(t.questions[:min(n, len(t.questions))], func(job askedJob) bool { return now < job.qtime-table.AskAllBefore })
+	due := slices.IndexFunc(t.questions[:min(n, len(t.questions))], func(job askedJob) bool { return now < job.qtime-ownership.AskAllBefore })
 	if due < 0 {
 		due = min(n, len(t.questions))
 	}
@@ -344,17 +230,14 @@ func (t *Takeover) Complete(now unit.Millis, n int, fx *model.Effects) (more boo
 		t.questions = nil
 	}
 	for _, job := range batch {
-		if t.isAt(job.ownerlessJob, table.Adopting) {
-			t.adopt(now, job.h, fx)
+		if !t.stands(job.ownerlessJob) {
 			continue
 		}
-		if !t.isAt(job.ownerlessJob, table.AskedAll) || s.Table.Slot(job.h).Due() != job.qtime {
-			continue
-		}
-		if j := s.Table.Slot(job.h); !s.isHeldByPause(job.h) && !s.leaveToOwner(now, job.h) {
-			s.timeIsUp(now, job.h, j, fx)
+		d := s.decision(now, job.h)
+		if d.OnSilence(job.qtime) {
 			t.queuedAt = now
 		}
+		s.carryOut(job.h, &d, fx)
 	}
 	return due == n
 }
@@ -365,7 +248,7 @@ func (t *Takeover) hasQueuedSince(at unit.Millis) bool { return t.queuedAt > at 
 func (t *Takeover) concerns(q *queues.Queue) bool {
 	s := t.shard
 	asked := func(job askedJob) bool {
-		return t.isAt(job.ownerlessJob, table.AskedAll) && s.Table.Slot(job.h).Queue() == q.Num()
+		return t.stands(job.ownerlessJob) && s.Table.Copies(job.h).Phase() == ownership.AskedAll && s.Table.Slot(job.h).Queue() == q.Num()
 	}
 	return t.byQueue[q.Num()] != nil || slices.ContainsFunc(t.questions, asked)
 }

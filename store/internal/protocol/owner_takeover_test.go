@@ -7,9 +7,9 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/disqo/disqo/store/internal/ownership"
 	"github.com/disqo/disqo/store/internal/protocol"
 	"github.com/disqo/disqo/store/internal/storetest"
-	"github.com/disqo/disqo/store/internal/table"
 	"github.com/disqo/disqo/store/jobid"
 	"github.com/disqo/disqo/store/model"
 	"github.com/disqo/disqo/store/nodeset"
@@ -266,7 +266,7 @@ func TestLastHolderEndsLocating(t *testing.T) {
 	n.Apply(func(s *protocol.Shard) { s.Thaw(m.Now, model.AnyRetry) })
 	n.Apply(func(s *protocol.Shard) { s.Forget(m.Now, n.NumberOf(1), model.WholeWalk(), &n.Fx) })
 	m.Kill(1)
-	m.Run(protocol.RejoinTime + 1000)
+	m.Run(ownership.RejoinTime + 1000)
 	require.Equal(t, "queued", m.States(id)[0])
 }
 
@@ -374,7 +374,7 @@ func TestTakeoverBeginsAfterTheQuestionOfARival(t *testing.T) {
 		}
 		learnOfLoss(first, second)
 		m.Pass(110)
-		require.Equal(t, table.AskedAll, m.CopiesAt(id, first).Asked())
+		require.Equal(t, ownership.AskedAll, m.CopiesAt(id, first).Phase())
 		m.ExtraDelay = map[[2]int]unit.Millis{{first, second}: 200}
 		learnOfLoss(second, first)
 

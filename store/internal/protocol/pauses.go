@@ -3,6 +3,7 @@ package protocol
 import (
 	"slices"
 
+	"github.com/disqo/disqo/store/internal/ownership"
 	"github.com/disqo/disqo/store/internal/queues"
 	"github.com/disqo/disqo/store/internal/table"
 	"github.com/disqo/disqo/store/jobid"
@@ -88,7 +89,7 @@ func (s *Shard) pauseQueue(now unit.Millis, q *queues.Queue, p model.Pause, fx *
 	}
 	s.Queues.ApplyPause(now, q, p, fx)
 	if p&model.PauseIn == 0 {
-		s.hurryLocating()
+		s.locating.hurry()
 		s.endPauseWaits(now, q)
 	}
 	s.serveWaiters(now, q, fx)
@@ -121,7 +122,7 @@ func (s *Shard) SetPause(now unit.Millis, name []byte, p model.Pause, bcast bool
 func (s *Shard) fallDueInPause(now unit.Millis, h jobid.Handle, j *table.Slot, fx *model.Effects) {
 	a := s.attributesWhenDue(h, j)
 	if !a.Uncounted() {
-		s.waitForPause(h, j, fx)
+		s.waitForPause(now, h, j, fx)
 		return
 	}
 	failed := *a
@@ -138,11 +139,11 @@ func (s *Shard) fallDueInPause(now unit.Millis, h jobid.Handle, j *table.Slot, f
 
 // waitForPause stops the timer of a job that is due while its queue is paused in. The job stays due, so after a restart it
 // comes here again.
-func (s *Shard) waitForPause(h jobid.Handle, j *table.Slot, fx *model.Effects) {
+func (s *Shard) waitForPause(now unit.Millis, h jobid.Handle, j *table.Slot, fx *model.Effects) {
 	recorded := s.Table.RecordFlags(h)
 	backedOff := j.BacksOff()
-	c := s.Table.Copies(h)
-	isDue := j.IsOwn() || c == nil || !s.asksInVain(h, c) // a copy knows that only if it has asked the other holders
+	d := s.decision(now, h)
+	isDue := j.IsOwn() || s.Table.Copies(h) == nil || !d.AsksInVain() // a copy knows that only if it has asked the other holders
 	s.Queues.Reschedule(h, func() {
 		s.Table.SuspendClock(h, j, isDue)
 		s.Table.BecomeIdle(h)
@@ -168,7 +169,7 @@ func (s *Shard) endPauseWaits(now unit.Millis, q *queues.Queue) {
 		j := s.Table.Slot(h)
 		s.Queues.Reschedule(h, func() {
 			if j.IsActive() && s.Table.WaitsForPause(h, j) && !s.Table.Others(h).Empty() {
-				j.Retime(s.resumePace.turn(now) + table.AskOneBefore + table.MaxJitter + s.Table.Jitter())
+				j.Retime(s.resumePace.turn(now) + ownership.AskOwnerBefore + ownership.MaxJitter + s.Table.Jitter())
 			}
 			s.Table.EndSuspension(h, j)
 		})

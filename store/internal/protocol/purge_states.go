@@ -3,7 +3,6 @@ package protocol
 import (
 	"github.com/disqo/disqo/store/internal/jobstate"
 	"github.com/disqo/disqo/store/internal/queues"
-	"github.com/disqo/disqo/store/internal/table"
 	"github.com/disqo/disqo/store/jobid"
 	"github.com/disqo/disqo/store/model"
 	"github.com/disqo/disqo/store/planted"
@@ -49,7 +48,7 @@ func (s *Shard) ownsInClass(h jobid.Handle, which model.Classes) bool {
 
 func (s *Shard) isInherited(h jobid.Handle) bool {
 	c := s.Table.Copies(h)
-	return s.Table.Slot(h).IsActive() && c != nil && c.Is(table.FlagInherited)
+	return s.Table.Slot(h).IsActive() && c != nil && c.IsSuccessor()
 }
 
 // inStateSince returns a time since which a job of this node has had its state, in milliseconds. WORKING makes it later than it is.

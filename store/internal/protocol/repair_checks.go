@@ -137,7 +137,7 @@ func (s *Shard) onDoubtCopies(now unit.Millis, from nodeset.Node, m *wire.DoubtC
 // firstOf returns which of the living holders takes care of a job's copies.
 func (s *Shard) firstOf(h jobid.Handle, living nodeset.Set) (first nodeset.Node) {
 	living.And(s.Table.View().Reachable).Each(func(n nodeset.Node) bool {
-		if s.winsDraw(n, first, s.Table.Slot(h).ID()) {
+		if s.winsTie(n, first, s.Table.Slot(h).ID()) {
 			first = n
 		}
 		return true

@@ -41,7 +41,7 @@ func (s *Shard) onSurplus(now unit.Millis, from nodeset.Node, m *wire.Surplus, f
 	switch {
 	case len(s.Table.View().Zones) > 0:
 		s.onSurplusInZones(now, h, from, m.Holders, fx)
-	case j.Retry() == 0 || others.Len() < int(j.Repl()) || c.Is(table.FlagsUnsettled):
+	case j.Retry() == 0 || others.Len() < int(j.Repl()) || c.Is(table.FlagsUnsettled) || c.IsRecovering():
 	case s.onlyHolds(h):
 		s.dropCopy(now, h, fx)
 	case j.State() != jobstate.Dead && m.Holders.Has(from): // the sender does not ask a second time

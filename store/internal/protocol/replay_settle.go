@@ -2,6 +2,7 @@ package protocol
 
 import (
 	"github.com/disqo/disqo/store/internal/jobstate"
+	"github.com/disqo/disqo/store/internal/ownership"
 	"github.com/disqo/disqo/store/internal/table"
 	"github.com/disqo/disqo/store/jobid"
 	"github.com/disqo/disqo/store/model"
@@ -43,7 +44,7 @@ func (s *Shard) settleJob(now unit.Millis, h jobid.Handle, trust model.Trust, fx
 	alone := s.Table.Others(h).Empty()
 	earliestDeath := now
 	if !alone { // the others may know that it is done or dead
-		earliestDeath += rejoinTime
+		earliestDeath += ownership.RejoinTime
 	}
 	if j.Expires() <= earliestDeath && s.outlivesDowntime(now, h, j, alone) {
 		s.Queues.Reschedule(h, func() { j.ExpireAt(earliestDeath) })
@@ -123,7 +124,7 @@ func (s *Shard) settleState(now unit.Millis, h jobid.Handle, j *table.Slot, alon
 		return false, true
 	case !j.IsActive():
 	case alone && delivered && !queued && trust.Peers:
-		j.Prolong(now + rejoinTime)
+		j.Prolong(now + ownership.RejoinTime)
 	case queued && queuedNowhereElse:
 		return true, false
 	}
@@ -145,22 +146,17 @@ func (s *Shard) settleCopies(now unit.Millis, h jobid.Handle, j *table.Slot, c *
 		c.Schedule(now + table.MovedLasts)
 	case c.Is(table.FlagSpreading):
 		s.Queues.SetPending(h, s.Table.Others(h))
-		c.Schedule(now + rejoinTime/2 + s.Table.Jitter())
+		c.Schedule(now + ownership.RejoinTime/2 + s.Table.Jitter())
 	}
 	if a := s.Table.Attributes(h); a != nil && a.Generation() > 0 && !alone {
 		s.Table.StartInforming(h, nodeset.Of(nodeset.Self))
-		s.Table.ScheduleInforming(h, now+rejoinTime/2+s.Table.Jitter())
+		s.Table.ScheduleInforming(h, now+ownership.RejoinTime/2+s.Table.Jitter())
 	}
 	if alone || j.Retry() == 0 || j.State() == jobstate.Dead {
 		return
 	}
-	s.Table.DoubtOwner(now, h, queued)
-	c.SetAsked(table.AskedNobody)
-	s.Table.RejoinUntil(now + rejoinTime)
-	if j.Due() == 0 {
-		j.Retime(now + j.RetryMillis())
-	}
-	if j.Due() < now+rejoinTime {
-		j.Prolong(now + rejoinTime + s.Table.Jitter()) // no lease ends early
-	}
+	s.Table.RejoinUntil(now + ownership.RejoinTime)
+	d := s.decision(now, h)
+	d.OnRestart(ownership.Recorded{Queued: queued, MayBeDelayed: j.HasDelay() && !j.WasDelivered()})
+	s.Table.Follow(h, &d.Record) // the timer is stopped already, and there are no actions
 }

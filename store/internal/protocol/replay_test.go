@@ -9,6 +9,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/disqo/disqo/store/internal/ownership"
 	"github.com/disqo/disqo/store/internal/protocol"
 	"github.com/disqo/disqo/store/internal/storetest"
 	"github.com/disqo/disqo/store/jobid"
@@ -75,7 +76,7 @@ func requireSame(l *storetest.LoggedShard, fresh *storetest.Shard) {
 		want.DeliverySeq = 0
 		got.DeliverySeq = 0
 		got.Key = ""
-		if want.State == model.Queued || want.Holders.Len() > 1 && want.NextQueue < l.Now+protocol.RejoinTime && want.Retry > 0 {
+		if want.State == model.Queued || want.Holders.Len() > 1 && want.NextQueue < l.Now+ownership.RejoinTime && want.Retry > 0 {
 			want.NextQueue = 0
 			got.NextQueue = 0
 		}

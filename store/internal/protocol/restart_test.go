@@ -5,6 +5,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/disqo/disqo/store/internal/ownership"
 	"github.com/disqo/disqo/store/internal/protocol"
 	"github.com/disqo/disqo/store/internal/storetest"
 	"github.com/disqo/disqo/store/jobid"
@@ -102,7 +103,7 @@ func TestLeaseOutlastsRestart(t *testing.T) {
 	records := storetest.LogSnapshot(n)
 	n.Alive = false
 	m.UpdateViews()
-	m.Pass(10_000 - protocol.RejoinTime + 20)
+	m.Pass(10_000 - ownership.RejoinTime + 20)
 	n.Alive = true
 	storetest.RestartFromLog(n, model.Trust{Complete: true}, records...)
 	m.Pass(began + 9_999 - m.Now)

@@ -2,6 +2,7 @@ package protocol
 
 import (
 	"github.com/disqo/disqo/store/internal/jobstate"
+	"github.com/disqo/disqo/store/internal/ownership"
 	"github.com/disqo/disqo/store/internal/queues"
 	"github.com/disqo/disqo/store/internal/table"
 	"github.com/disqo/disqo/store/jobid"
@@ -40,7 +41,8 @@ type Shard struct {
 	demand        map[string][]need                       // nodes that need a job, by queue; who has waited longest comes first
 	refusers      nodeset.Set                             // nodes that take no job from this node until refusedUntil
 	refusedUntil  unit.Millis
-	reused        wire.Reused // for messages that are encoded at once
+	reused        wire.Reused        // for messages that are encoded at once
+	spareActions  []ownership.Action // memory for the next decision
 	fairness      fairness
 	locating      locating
 	notices       notices
@@ -135,4 +137,12 @@ func (s *Shard) post(to nodeset.Set, m wire.Message, afterAOF bool, fx *model.Ef
 	var kind wire.Kind
 	fx.Outbox.Buf, kind = wire.Append(fx.Outbox.Buf, m, s.Table.Sender())
 	fx.Outbox.Mail = append(fx.Outbox.Mail, model.Mail{To: to, Kind: kind, End: len(fx.Outbox.Buf), Safe: afterAOF})
+}
+
+// answers reports whether the link to a node works.
+func (s *Shard) answers(node nodeset.Node) bool { return !s.answeringOf(nodeset.Of(node)).Empty() }
+
+// answeringOf returns those of some nodes whose link works.
+func (s *Shard) answeringOf(nodes nodeset.Set) nodeset.Set {
+	return s.Table.View().Answering().And(nodes)
 }

@@ -7,7 +7,6 @@ import (
 	"github.com/disqo/disqo/store/jobid"
 	"github.com/disqo/disqo/store/model"
 	"github.com/disqo/disqo/store/nodeset"
-	"github.com/disqo/disqo/store/planted"
 	"github.com/disqo/disqo/store/unit"
 	"github.com/disqo/disqo/store/wire"
 )
@@ -77,25 +76,9 @@ func (s *Shard) timerFired(now unit.Millis, h jobid.Handle, fx *model.Effects) {
 	if s.Queues.ExtendLease(now, h, j) {
 		return
 	}
-	if j.State() == jobstate.CopyDelayed {
-		s.endDelayOfCopy(now, h)
-		return
-	}
-	if s.mayRest(h, c) {
-		s.Queues.Reschedule(h, func() { c.SetAsked(table.Resting) })
-		return
-	}
-	if c != nil && c.Asked() < table.AskedAll && c.AskTime(j.Due()) <= now && !s.asksInVain(h, c) && !planted.Is(planted.ForgetWillQueue) {
-		s.askHolders(now, h, c, fx)
-		return
-	}
-	if s.isHeldByPause(h) {
-		s.fallDueInPause(now, h, j, fx)
-		return
-	}
-	if !s.leaveToOwner(now, h) {
-		s.timeIsUp(now, h, j, fx)
-	}
+	d := s.decision(now, h)
+	d.OnTimer()
+	s.carryOut(h, &d, fx)
 }
 
 // settleHolders is called some time after this node has got a job by a handover, or has asked another one to take over its
@@ -111,12 +94,6 @@ func (s *Shard) settleHolders(now unit.Millis, h jobid.Handle, c *table.Copies, 
 	if j := s.Table.Slot(h); j.Retry() > 0 {
 		s.send(s.Table.Others(h), &wire.Holders{ID: *j.ID(), Holders: s.Table.Holders(h)}, fx)
 	}
-}
-
-// asksInVain reports whether a pause keeps this node from queueing a job, and it has no location to confirm. Other holders
-// would give way to its questions until they have no deferrals left, and then not when it matters.
-func (s *Shard) asksInVain(h jobid.Handle, c *table.Copies) bool {
-	return c.Location() == table.LocationUnknown && !c.Is(table.FlagsOfStandby) && !s.Table.Slot(h).MayBeLeased() && s.isHeldByPause(h)
 }
 
 // Evict removes up to n jobs that will never be delivered again, the oldest first, and returns how many it removed.

@@ -5,9 +5,9 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/disqo/disqo/store/internal/ownership"
 	"github.com/disqo/disqo/store/internal/protocol"
 	"github.com/disqo/disqo/store/internal/storetest"
-	"github.com/disqo/disqo/store/internal/table"
 	"github.com/disqo/disqo/store/model"
 	"github.com/disqo/disqo/store/nodeset"
 	"github.com/disqo/disqo/store/unit"
@@ -27,9 +27,9 @@ func TestOldAnnouncementIsIgnored(t *testing.T) {
 		n.Apply(func(s *protocol.Shard) { _ = s.Receive(m.Now, from, wire.Wrap(message), &n.Fx) })
 	}
 	say(1, &wire.Leased{Location: wire.Location{ID: id, Node: 1, Number: 9, Left: 3000}}) // from node 0 itself
-	require.Equal(t, table.LocationLeased, c.Location())
+	require.Equal(t, ownership.OnLease, c.Location())
 	say(2, &wire.Queued{Location: wire.Location{ID: id, Node: 1, Number: 8, Left: 20_000}}) // an older announcement, from node 2
-	require.Equal(t, table.LocationLeased, c.Location())
+	require.Equal(t, ownership.OnLease, c.Location())
 	require.LessOrEqual(t, c.Until(), m.Now+3000)
 }
 
@@ -59,8 +59,8 @@ func TestOwnAnnouncementsHaveHigherNumbers(t *testing.T) {
 	m.Pass(5)
 	c := m.Nodes[2].S.Table.Copies(m.Nodes[2].S.Table.Handle(&id))
 	who, _ := m.Nodes[2].S.Table.Limits().Nodes.Number(m.Nodes[0].ID)
-	require.Equal(t, who, c.Node())
-	require.Equal(t, table.LocationLeased, c.Location(), "node 2 is told that a consumer of node 0 has the job")
+	require.Equal(t, who, c.Owner())
+	require.Equal(t, ownership.OnLease, c.Location(), "node 2 is told that a consumer of node 0 has the job")
 }
 
 // A restarted node knows no numbers. The question of another node tells it the latest one, so its answer is newer. If a
@@ -82,7 +82,7 @@ func TestNumbersAfterARestart(t *testing.T) {
 	m.Pass(2)
 	c := m.CopiesAt(id, 0)
 	require.Zero(t, c.Number())
-	require.Equal(t, table.LocationLeased, c.Location())
+	require.Equal(t, ownership.OnLease, c.Location())
 	m.Pass(9_700)
 	require.Zero(t, m.CountInState(id, "queued"))
 	m.Pass(1_500)

@@ -264,7 +264,7 @@ func TestHolderRecordsThatALeaseHasEndedInAPause(t *testing.T) {
 	m.Pass(500)
 	var fx model.Effects
 	h := holder.S.Table.Handle(&id)
-	protocol.WaitForPause(holder.S, h, holder.S.Table.Slot(h), &fx)
+	protocol.WaitForPause(holder.S, m.Now, h, holder.S.Table.Slot(h), &fx)
 	require.Len(t, fx.Journal.Ends, 1)
 }
 

@@ -2,6 +2,7 @@ package protocol
 
 import (
 	"github.com/disqo/disqo/store/internal/jobstate"
+	"github.com/disqo/disqo/store/internal/ownership"
 	"github.com/disqo/disqo/store/jobid"
 	"github.com/disqo/disqo/store/jobkind"
 	"github.com/disqo/disqo/store/model"
@@ -58,7 +59,7 @@ func (s *Shard) Lease(now unit.Millis, id *jobid.ID, how model.FetchOptions, fx 
 	if j.State() == jobstate.Dead {
 		s.putBack(now, h, fx)
 	} else {
-		s.enqueue(now, h, j, byFreeNack, fx)
+		s.enqueue(now, h, j, ownership.ByFreeNack, fx)
 	}
 	fx.Postpone = postpone
 	fx.Unserved = unserved

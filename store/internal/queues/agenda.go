@@ -5,7 +5,7 @@ import (
 	"math"
 
 	"github.com/disqo/disqo/store/internal/jobstate"
-	"github.com/disqo/disqo/store/internal/table"
+	"github.com/disqo/disqo/store/internal/ownership"
 	"github.com/disqo/disqo/store/internal/tree"
 	"github.com/disqo/disqo/store/jobid"
 	"github.com/disqo/disqo/store/model"
@@ -64,7 +64,7 @@ func (s *Registry) DueTime(h jobid.Handle) unit.Millis {
 	// The clock of a copy has a jitter, but all holders know when the DELAY began.
 	case j.State() == jobstate.CopyDelayed, j.State() == jobstate.Delayed && s.hasClockOfCopy(h):
 		return s.table.EndOfDelay(j)
-	case !j.IsOwn() && c.Location() == table.LocationLeased:
+	case !j.IsOwn() && c.Location() == ownership.OnLease:
 		return c.Until()
 	default:
 		return j.Due()
@@ -72,7 +72,7 @@ func (s *Registry) DueTime(h jobid.Handle) unit.Millis {
 }
 
 // copyLagMax is how much later than its DELAY the clock of a copy may end, in milliseconds. Each copy of a copy adds up to two jitters.
-const copyLagMax = 16 * table.MaxJitter
+const copyLagMax = 16 * ownership.MaxJitter
 
 // hasClockOfCopy reports whether the owner of a delayed job may have its time from a copy. That lag outlasts the adoption, because
 // handovers and the AOF pass on only the time. A job that is later still has been postponed.

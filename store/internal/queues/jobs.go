@@ -309,7 +309,7 @@ func (s *Registry) RenewLease(now unit.Millis, h jobid.Handle, j *table.Slot) bo
 		s.Reschedule(h, func() { j.Prolong(until) })
 		return false
 	}
-	c.PreferClient()
+	s.table.NoteCommand(h)
 	s.Reschedule(h, func() { s.table.BecomeBusy(h, until) })
 	return true
 }
@@ -318,7 +318,7 @@ func (s *Registry) RenewLease(now unit.Millis, h jobid.Handle, j *table.Slot) bo
 func (s *Registry) QueueInPlaceOfOwner(now unit.Millis, h jobid.Handle) {
 	j := s.table.Slot(h)
 	c := s.table.Copies(h)
-	if s.table.IsStandby(h) && j.State().InCluster() == model.Queued && c.Is(table.FlagUnclaimed) {
+	if s.table.IsStandby(h) && j.State().InCluster() == model.Queued && c.IsUndelivered() {
 		s.PutInQueue(now, h, j)
 	}
 }

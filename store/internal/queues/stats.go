@@ -6,6 +6,7 @@ import (
 
 	"github.com/disqo/disqo/store/internal/jobstate"
 	"github.com/disqo/disqo/store/internal/line"
+	"github.com/disqo/disqo/store/internal/ownership"
 	"github.com/disqo/disqo/store/internal/table"
 	"github.com/disqo/disqo/store/jobid"
 	"github.com/disqo/disqo/store/model"
@@ -23,10 +24,10 @@ import (
 
 // countStandby adds n to the counts that depend on the copies of an active job.
 func (s *Registry) countStandby(h jobid.Handle, j *table.Slot, c *table.Copies, n int) {
-	if c.Asked() == table.Resting {
+	if c.Phase() == ownership.Resting {
 		s.resting += n
 	}
-	if c.Is(table.FlagInherited) {
+	if c.IsSuccessor() {
 		in := &s.queues[j.Queue()].inherited
 		addInherited(in, j, n)
 		in.Retrying += s.table.MarkRetrying(h, n > 0 && j.BacksOff() && s.table.HasFailed(h))

@@ -5,6 +5,7 @@ import (
 
 	"github.com/disqo/disqo/store/internal/jobstate"
 	"github.com/disqo/disqo/store/internal/memory"
+	"github.com/disqo/disqo/store/internal/ownership"
 	"github.com/disqo/disqo/store/internal/table"
 	"github.com/disqo/disqo/store/jobid"
 	"github.com/disqo/disqo/store/model"
@@ -160,10 +161,10 @@ func (s *Registry) recountJob(h jobid.Handle, sum *recount) {
 	if a := s.table.Attributes(h); a != nil && a.IsCountedDead() {
 		sum.deadHere[j.Queue()]++
 	}
-	if c != nil && j.IsActive() && c.Asked() == table.Resting {
+	if c != nil && j.IsActive() && c.Phase() == ownership.Resting {
 		sum.resting++
 	}
-	if c != nil && j.IsActive() && c.Is(table.FlagInherited) {
+	if c != nil && j.IsActive() && c.IsSuccessor() {
 		addInherited(&sum.inherited[j.Queue()], j, 1)
 	}
 }

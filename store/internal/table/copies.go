@@ -3,7 +3,7 @@ package table
 import (
 	"math/bits"
 
-	"github.com/disqo/disqo/store/internal/jobstate"
+	"github.com/disqo/disqo/store/internal/ownership"
 	"github.com/disqo/disqo/store/jobid"
 	"github.com/disqo/disqo/store/nodeset"
 	"github.com/disqo/disqo/store/unit"
@@ -17,18 +17,14 @@ type Copies struct {
 	holders uint64
 	pending uint64 // the nodes that do not count as copies; see Table.Pending
 
-	actAt     unit.Millis  // when the protocol has something to do for the job, milliseconds; 0: never
-	until     unit.Millis  // until when the location is valid, if it is that of another node; of an acknowledged job: since when it is
-	node      nodeset.Node // the node that has the job, if the location is known
-	sync      uint16       // the number of copies that ADDJOB waits for
-	number    uint32       // of the latest announcement that this node made or heard
-	flags     Flags
-	location  Location // what the latest announcement has said
-	tries     uint8    // how often ActAt was moved
-	asked     Asked    // how far the holders were asked whether the job may be queued here
-	handovers uint8    // how often this node has handed the job over
-	waits     Wait     // why the job waits; see the constants
-	gaveTo    uint8    // the node that this one has handed the job or its copy over to; see NoteGiven
+	ownership.Knowledge
+
+	actAt  unit.Millis // when the protocol has something to do for the job, milliseconds; 0: never
+	sync   uint16      // the number of copies that ADDJOB waits for
+	flags  Flags
+	tries  uint8 // how often ActAt was moved
+	waits  Wait  // why the job waits; see the constants
+	gaveTo uint8 // the node that this one has handed the job or its copy over to; see NoteGiven
 }
 
 // severalNodes is the value of gaveTo for more than one node, or for a number that does not fit.
@@ -47,9 +43,6 @@ func (c *Copies) GaveToOtherThan(node nodeset.Node) bool {
 	return c.gaveTo == severalNodes || c.gaveTo != 0 && nodeset.Node(c.gaveTo) != node
 }
 
-// HandedOverTo reports whether this node has handed the job over, and last knew it in the queue of a node.
-func (c *Copies) HandedOverTo(node nodeset.Node) bool { return c.handovers > 0 && c.QueuedAt(node) }
-
 // Flags is a set of facts about a job with Copies.
 type Flags uint16
 
@@ -61,14 +54,10 @@ const (
 	FlagDraining                        // another node was asked to take over this node's copy
 	flagWide                            // Table.wide has more holders
 	FlagHandingOver                     // given away by a node that stops, and not yet answered; see Retire
-	FlagUnlocated                       // since its start or freeze, this node has not heard who owns the job
 	FlagRepairing                       // with FlagSpreading: a copy was lost; see protocol/repair.go
 	FlagDeleted                         // of an acknowledged job: it was deleted or moved to another queue, not done
 	FlagHolderUnknown                   // of an acknowledged at-most-once job: it may be at a node that is not among its holders
 	FlagLeaseIntact                     // the lease of the latest delivery by this node has not run out here
-	FlagUnclaimed                       // the job waits at another node, and no consumer is known to have had it since
-	FlagAdopted                         // this node has taken over the delay, lease or back-off from an owner that may return
-	FlagInherited                       // the job is ownerless, and this node counts it for the cluster
 	FlagDefaultSync                     // see Spec.DefaultSync
 	FlagKeepsWaiting                    // see KeepWaiting
 )
@@ -83,23 +72,10 @@ const (
 	WaitsAfterRelease                  // acknowledged: its removal was withheld, and its timer has not run since Release
 	WaitsWithheld                      // acknowledged, while the AOF is read: its removal was withheld
 	WaitsForStart                      // in WaitRepl: it had its copies while View.Starting was set
-
-	deferralShift = iota // the bits above count the deferrals
 )
 
-// Deferrals returns how often this node has let another one go first, since it began to ask.
-func (c *Copies) Deferrals() uint8 { return uint8(c.waits >> deferralShift) }
-
-// SetDeferrals changes Deferrals. n must be below 8.
-func (c *Copies) SetDeferrals(n uint8) {
-	c.waits = c.waits&(1<<deferralShift-1) | Wait(n)<<deferralShift
-}
-
-// FlagsOfStandby has the flags that end when this node has the job, or hears anew where it is.
-const FlagsOfStandby = FlagUnclaimed | FlagInherited
-
-// FlagsUnsettled has the flags which say that a job is being copied or handed over, or that its owner is unknown.
-const FlagsUnsettled = FlagSpreading | FlagExternal | FlagDraining | FlagHandingOver | FlagUnlocated | FlagRepairing
+// FlagsUnsettled has the flags which say that a job is being copied or handed over.
+const FlagsUnsettled = FlagSpreading | FlagExternal | FlagDraining | FlagHandingOver | FlagRepairing
 
 // copiesSize is the size of copies in bytes, and what Used counts for them.
 const copiesSize = 48
@@ -137,16 +113,17 @@ func (s *Table) AddCopies(h jobid.Handle) *Copies {
 		sl.copies = new([SlabSlots]Copies)
 	}
 	c := &sl.copies[(h-1)%SlabSlots]
-	*c = Copies{flags: flagPresent, holders: 1 << nodeset.Self, asked: AskNever}
 	j := s.Slot(h)
-	switch {
-	case j.state == jobstate.Queued:
-		c.location = LocationQueued
-	case j.MayBeLeased() && j.IsOwn():
-		c.location = LocationLeased
-	}
+	*c = Copies{flags: flagPresent, holders: 1 << nodeset.Self, Knowledge: ownership.OfOwnJob(j.state)}
 	s.charge(j, copiesSize)
 	return c
+}
+
+// NoteCommand is called before a client's command changes a job, so that the other holders believe the result.
+func (s *Table) NoteCommand(h jobid.Handle) {
+	if c := s.Copies(h); c != nil {
+		c.OnCommand()
+	}
 }
 
 // dropCopies forgets the other holders of a job.

@@ -162,7 +162,7 @@ func Faults() (counts, jobs map[string]func(r *Target)) {
 			h, j, c := findJob(r, shared)
 			r.Reschedule(h, func() {
 				j.state = jobstate.Leased
-				c.location = LocationQueued
+				c.OnQueued()
 			})
 		},
 	}

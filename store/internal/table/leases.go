@@ -2,6 +2,7 @@ package table
 
 import (
 	"github.com/disqo/disqo/store/internal/jobstate"
+	"github.com/disqo/disqo/store/internal/ownership"
 	"github.com/disqo/disqo/store/jobid"
 	"github.com/disqo/disqo/store/nodeset"
 )
@@ -60,13 +61,13 @@ const (
 func (s *Table) DeliveredAgain(h jobid.Handle, lapse LapsePlace) bool {
 	j := s.Slot(h)
 	c := s.Copies(h)
-	if c == nil || !j.IsActive() || c.location != LocationLeased {
+	if c == nil || !j.IsActive() || c.Location() != ownership.OnLease {
 		return false
 	}
 	// A delivery by this node sets the flag. A lapse clears it, and so does a WORKING that takes the job from the queue.
 	ownDeliveryIntact := c.flags&FlagLeaseIntact != 0
-	// Another node has the present lease, or this one has taken it over from a node that is gone (protocol/owner_adoption.go).
-	foreignLease := c.node != nodeset.Self || s.IsAdopted(h)
+	// Another node has the present lease, or this one has taken it over from a node that is gone (ownership/adoption.go).
+	foreignLease := c.Owner() != nodeset.Self || s.IsAdopted(h)
 
 	switch {
 	case foreignLease && lapse == LapsedHere:

@@ -47,7 +47,7 @@ func (c *Copies) Sync() uint16 { return c.sync & syncCount }
 // RequireCopies sets Sync.
 func (c *Copies) RequireCopies(n uint16) { c.sync = c.sync&^syncCount | min(n, syncCount) }
 
-// The bits of Copies.sync. No cluster has so many nodes that the count needs all, and Flags has no bit left.
+// The bits of Copies.sync. No cluster has so many nodes that the count needs all.
 const (
 	syncCount       = 1<<14 - 1
 	syncProvisional = 1 << 14
@@ -104,8 +104,7 @@ func (c *Copies) StartCollecting(now, retryAt unit.Millis, moved bool) {
 	c.waits = 0
 	c.tries = 0
 	c.actAt = retryAt
-	c.location = LocationUnknown
-	c.until = now
+	c.OnEnd(now)
 }
 
 // ResumeCollecting lets the timer tell the holders at once of a removal that was withheld.
@@ -114,9 +113,3 @@ func (c *Copies) ResumeCollecting(now unit.Millis) {
 	c.tries = 0
 	c.actAt = now
 }
-
-// Handovers returns how often this node has handed the job over, modulo 256.
-func (c *Copies) Handovers() uint8 { return c.handovers }
-
-// CountHandover adds one to Handovers.
-func (c *Copies) CountHandover() { c.handovers++ }

@@ -4,7 +4,6 @@ import (
 	"github.com/disqo/disqo/store/internal/jobstate"
 	"github.com/disqo/disqo/store/jobid"
 	"github.com/disqo/disqo/store/model"
-	"github.com/disqo/disqo/store/nodeset"
 	"github.com/disqo/disqo/store/record"
 	"github.com/disqo/disqo/store/unit"
 )
@@ -22,12 +21,8 @@ func (s *Table) ReplayFlags(h jobid.Handle, kept byte) {
 	if c == nil {
 		return
 	}
-	c.location = LocationUnknown
+	c.OnReplay(kept&record.Leased != 0)
 	c.flags = c.flags & (flagPresent | flagWide)
-	if kept&record.Leased != 0 {
-		c.location = LocationLeased
-		c.node = nodeset.Self
-	}
 	c.waits &^= WaitsWithheld
 	if s.Slot(h).state == jobstate.Acked && kept&record.Withheld != 0 {
 		c.waits |= WaitsWithheld
@@ -51,31 +46,6 @@ func (s *Table) ReplayDelivery(h jobid.Handle, counted bool) {
 	if !counted && s.Slot(h).state == jobstate.Leased {
 		a.flags |= attrDelivered
 	}
-}
-
-// DoubtOwner notes that any holder may have queued a job while this node was down, unless its delay, lease or back-off is still running.
-func (s *Table) DoubtOwner(now unit.Millis, h jobid.Handle, queued bool) {
-	j := s.Slot(h)
-	c := s.Copies(h)
-	recordedAsDelayed := j.state == jobstate.CopyQueued && j.flags&(flagDelay|flagDelivered) == flagDelay && j.DelayEnd() > now
-	switch {
-	case j.IsBusy(now):
-		return
-	case queued:
-		s.BecomeLocating(h)
-	case recordedAsDelayed:
-		j.BecomeCopy(jobstate.CopyDelayed, j.qtime)
-		c.flags |= FlagUnclaimed
-	case j.state == jobstate.Leased:
-		j.BecomeCopy(jobstate.CopyLeased, j.qtime)
-		c.flags |= FlagUnlocated
-	case j.state == jobstate.BackingOff, j.state == jobstate.CopyQueued:
-		j.BecomeCopy(jobstate.CopyQueued, j.qtime)
-		c.flags |= FlagUnlocated | FlagUnclaimed
-	case j.MayBeLeased():
-		c.flags |= FlagUnlocated
-	}
-	c.location = LocationUnknown
 }
 
 // NewFromRecord gives a slot to the job of a put, without its attributes and holders.

@@ -116,14 +116,6 @@ func (j *Slot) InheritTTL(old *Slot) {
 	j.SetCreated(j.ctime)
 }
 
-// IsWorthAdopting reports whether a copy waits so long that no holder is about to queue it.
-func (j *Slot) IsWorthAdopting(now unit.Millis) bool {
-	if j.state == jobstate.CopyDelayed {
-		return j.DelayEnd() > now+DeferMax
-	}
-	return j.MayBeLeased() && j.qtime > now+DeferMax
-}
-
 // TTLAfterKick returns how long a job lives at least after KICK, in milliseconds: its TTL in the minutes that its id has.
 func (j *Slot) TTLAfterKick() unit.Millis { return max(1, unit.Millis(j.id.TTLMinutes())) * 60_000 }
 

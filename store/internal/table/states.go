@@ -61,20 +61,17 @@ func (s *Table) WasDeleted(h jobid.Handle) bool {
 	return c != nil && c.flags&FlagDeleted != 0
 }
 
-// DelayEnd returns when the DELAY ends for a job in jobstate.CopyDelayed, whose retry clock ends a RETRY later. It is never too early.
-func (j *Slot) DelayEnd() unit.Millis { return j.qtime - j.RetryMillis() + MaxJitter }
-
 // IsStandby reports whether a job waits for its retry clock, so that this node asks the other holders before it queues it.
 func (s *Table) IsStandby(h jobid.Handle) bool {
 	j := s.Slot(h)
 	c := s.Copies(h)
-	return j.state.In(jobstate.AnyStandby) && c != nil && j.retry > 0 && c.asked != AskNever
+	return c != nil && c.StandsBy(j.state, j.RetryMillis())
 }
 
-// IsAdopted reports whether this node owns a job in the state in which it took it over; see protocol/owner_adoption.go.
+// IsAdopted reports whether this node owns a job in the state in which it took it over; see ownership/adoption.go.
 func (s *Table) IsAdopted(h jobid.Handle) bool {
 	c := s.Copies(h)
-	return c != nil && c.flags&FlagAdopted != 0 && s.Slot(h).state.In(1<<jobstate.Delayed|jobstate.AnyBusy)
+	return c != nil && c.IsAdopted(s.Slot(h).state)
 }
 
 // WithConsumer reports whether a consumer of this node has a job.

@@ -8,6 +8,7 @@ import (
 	"github.com/disqo/disqo/store/internal/arena"
 	"github.com/disqo/disqo/store/internal/index"
 	"github.com/disqo/disqo/store/internal/jobstate"
+	"github.com/disqo/disqo/store/internal/ownership"
 	"github.com/disqo/disqo/store/internal/tree"
 	"github.com/disqo/disqo/store/jobid"
 	"github.com/disqo/disqo/store/model"
@@ -151,23 +152,15 @@ func (s *Table) keepBody(j *Slot, delay uint32, body []byte) {
 	copy(mem, body)
 }
 
-// Jitter returns a random time from -MaxJitter to MaxJitter, in milliseconds. It keeps nodes from acting all at once.
-func (s *Table) Jitter() unit.Millis { return unit.Millis(s.Random()%(2*MaxJitter)) - MaxJitter }
-
-// MaxJitter bounds Jitter, in milliseconds.
-const MaxJitter = 250
+// Jitter returns a random time from -ownership.MaxJitter to ownership.MaxJitter, in milliseconds. It keeps nodes from acting all at once.
+func (s *Table) Jitter() unit.Millis {
+	return unit.Millis(s.Random()%(2*ownership.MaxJitter)) - ownership.MaxJitter
+}
 
 // Random returns the next of a sequence of random numbers: SplitMix64 (Steele, Lea and Flood, OOPSLA 2014).
 func (s *Table) Random() uint64 {
 	s.seed += 0x9e3779b97f4a7c15
-	return Mix(s.seed)
-}
-
-// Mix returns a number that depends on all bits of z.
-func Mix(z uint64) uint64 {
-	z = (z ^ z>>30) * 0xbf58476d1ce4e5b9
-	z = (z ^ z>>27) * 0x94d049bb133111eb
-	return z ^ z>>31
+	return model.Mix(s.seed)
 }
 
 // AnyOf returns a random member of a set that is not empty.

@@ -18,14 +18,15 @@ import (
 // passed to Reschedule, or in a function in exempt.
 func TestTimesChangeInReschedule(t *testing.T) {
 	t.Parallel()
-	fields := []string{"state", "qtime", "etime", "actAt", "asked", "informAt"}
+	fields := []string{"state", "qtime", "etime", "actAt", "Knowledge", "informAt"}
 	setters := []string{
 		"expireAt", "shiftTimes", "schedule", "startRepair", "endSpreading", "startDrain", "cancelDrain", "startCollecting", "resumeCollecting",
-		"setAsked", "noteLocation", "scheduleInforming", "stopInforming",
+		"follow", "onCopy", "onQueued", "onLeased", "onDelayGiven", "onInherited", "onSetAside", "scheduleInforming", "stopInforming",
 	}
 	exempt := []string{
 		"newJob", "addCopy", "addMoved", "startCopies", "setPlaceAndRank", "setCreated", "inheritTTL", "restoreSlot", // before the timer starts
-		"settleState", "settleCopies", "informLater", "ownLease", "resumeClock", "forgetLocation", // within Reschedule, or before the timer starts
+		"settleState", "settleCopies", "informLater", // within Reschedule, or before the timer starts
+		"decision", // it changes only a copy
 	}
 	found := 0
 	eachFunction(t, func(file string, f *ast.FuncDecl) {
@@ -58,6 +59,11 @@ func TestTimesChangeInReschedule(t *testing.T) {
 func TestSlotSize(t *testing.T) {
 	t.Parallel()
 	require.EqualValues(t, slotSize, unsafe.Sizeof(Slot{}))
+}
+
+func TestCopiesSize(t *testing.T) {
+	t.Parallel()
+	require.EqualValues(t, copiesSize, unsafe.Sizeof(Copies{}))
 }
 
 func TestFailureSize(t *testing.T) {

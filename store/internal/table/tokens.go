@@ -2,6 +2,7 @@ package table
 
 import (
 	"github.com/disqo/disqo/store/internal/jobstate"
+	"github.com/disqo/disqo/store/internal/ownership"
 	"github.com/disqo/disqo/store/jobid"
 	"github.com/disqo/disqo/store/model"
 	"github.com/disqo/disqo/store/planted"
@@ -98,7 +99,7 @@ func (s *Table) HasDelivery(id *jobid.ID, token int64) bool {
 		return false
 	}
 	j := s.Slot(h)
-	unannounced := j.state.In(1<<jobstate.CopyQueued|1<<jobstate.CopyDelayed|1<<jobstate.Locating) && s.Copies(h).location == LocationUnknown
+	unannounced := j.state.In(1<<jobstate.CopyQueued|1<<jobstate.CopyDelayed|1<<jobstate.Locating) && s.Copies(h).Location() == ownership.Unknown
 	return j.state.InCluster() == model.Active || unannounced
 }
 

@@ -5,9 +5,9 @@ import (
 
 	"github.com/disqo/disqo/store/internal/arena"
 	"github.com/disqo/disqo/store/internal/jobstate"
+	"github.com/disqo/disqo/store/internal/ownership"
 	"github.com/disqo/disqo/store/jobid"
 	"github.com/disqo/disqo/store/model"
-	"github.com/disqo/disqo/store/nodeset"
 	"github.com/disqo/disqo/store/planted"
 	"github.com/disqo/disqo/store/unit"
 )
@@ -55,10 +55,7 @@ func (j *Slot) BecomeDelayed() { j.enter(jobstate.Delayed, j.qtime) }
 func (s *Table) TakeOverDelay(h jobid.Handle, until unit.Millis) {
 	s.Slot(h).enter(jobstate.Delayed, until)
 	if c := s.Copies(h); c != nil {
-		c.ForgetLocation()
-		c.node = nodeset.Self
-		c.asked = AskNever
-		c.flags = c.flags &^ FlagUnlocated
+		c.OnDelayGiven()
 	}
 }
 
@@ -72,7 +69,9 @@ func (s *Table) BecomeQueued(now unit.Millis, h jobid.Handle, j *Slot) {
 		at = now + j.RetryMillis()
 	}
 	j.enter(jobstate.Queued, at)
-	s.Copies(h).SetOwn(LocationQueued)
+	if c := s.Copies(h); c != nil {
+		c.OnQueued()
+	}
 }
 
 // BecomeDelivered gives a queued job to a consumer.
@@ -85,7 +84,7 @@ func (s *Table) BecomeDelivered(now unit.Millis, h jobid.Handle, j *Slot) {
 		s.BecomeSpent(h, j)
 	}
 	if c := s.Copies(h); c != nil {
-		c.ownLease()
+		c.OnLeased()
 		c.flags |= FlagLeaseIntact
 	}
 }
@@ -95,14 +94,18 @@ func (s *Table) becomeLeased(h jobid.Handle, until unit.Millis) {
 	j := s.Slot(h)
 	j.flags |= flagDelivered
 	j.enter(jobstate.Leased, until)
-	s.Copies(h).ownLease()
+	if c := s.Copies(h); c != nil {
+		c.OnLeased()
+	}
 }
 
 // BecomeBackingOff makes this node the owner of a job that waits after a delivery. The job must have attributes.
 func (s *Table) BecomeBackingOff(h jobid.Handle, until unit.Millis, restsGroup bool) {
 	s.Slot(h).enter(jobstate.BackingOff, until)
 	s.Attributes(h).SetRestsGroup(restsGroup)
-	s.Copies(h).ownLease()
+	if c := s.Copies(h); c != nil {
+		c.OnLeased()
+	}
 }
 
 // BecomeBusy makes this node the owner of a job's back-off if it has one, and otherwise of a lease.
@@ -149,18 +152,20 @@ func (s *Table) BecomeUnspent(h jobid.Handle, j *Slot) {
 	j.BecomeSetAside(0)
 }
 
-// BecomeLocating keeps a job out of its queue until the other holders have said that they do not have it.
-func (s *Table) BecomeLocating(h jobid.Handle) {
+// Follow stores what package ownership has decided. The job must be out of its queue, unless it stays there.
+func (s *Table) Follow(h jobid.Handle, r *ownership.Record) {
 	j := s.Slot(h)
-	c := s.Copies(h)
-	j.enter(jobstate.Locating, j.qtime)
-	c.location = LocationUnknown
-	c.until = 0
-	c.flags |= FlagUnlocated | FlagUnclaimed
+	if r.State != j.state {
+		j.enter(r.State, r.Due)
+	}
+	j.qtime = r.Due
+	if r.State == jobstate.Leased {
+		j.flags |= flagDelivered
+	}
+	if c := s.Copies(h); c != nil {
+		c.Knowledge = r.Knowledge
+	}
 }
-
-// BecomeCopy notes the state of a job at another node, and sets the retry clock.
-func (j *Slot) BecomeCopy(st jobstate.State, retryAt unit.Millis) { j.enter(st, retryAt) }
 
 // BecomeUnplaced is for a job that was put back after its death, at whichever holder.
 func (s *Table) BecomeUnplaced(now unit.Millis, h jobid.Handle) {
@@ -169,10 +174,10 @@ func (s *Table) BecomeUnplaced(now unit.Millis, h jobid.Handle) {
 		j.BecomeSetAside(0)
 		return
 	}
-	at := min(now+j.RetryMillis()+s.Jitter()+AskOneBefore, model.MaxTime-1)
+	at := min(now+j.RetryMillis()+s.Jitter()+ownership.AskOwnerBefore, model.MaxTime-1)
 	if c := s.Copies(h); c != nil {
-		j.BecomeCopy(jobstate.CopyQueued, at)
-		c.ForgetLocation()
+		j.enter(jobstate.CopyQueued, at)
+		c.OnSetAside()
 	} else {
 		j.BecomeSetAside(at)
 	}
@@ -185,10 +190,10 @@ func (s *Table) BecomeIdle(h jobid.Handle) {
 	case j.state.In(jobstate.AnyBusy):
 		j.BecomeSetAside(j.qtime)
 	case j.state.In(jobstate.AnyCopy):
-		j.BecomeCopy(jobstate.CopyQueued, j.qtime)
+		j.enter(jobstate.CopyQueued, j.qtime)
 	}
 	if c := s.Copies(h); c != nil {
-		c.ForgetLocation()
+		c.OnSetAside()
 	} else if j.retry > 0 {
 		j.flags &^= flagDelivered // or its record would be that of a leased job
 	}
@@ -199,7 +204,7 @@ func (s *Table) BecomeDead(h jobid.Handle) {
 	s.Slot(h).enter(jobstate.Dead, 0)
 	s.Attributes(h).flags &^= attrDelivered
 	if c := s.Copies(h); c != nil {
-		c.ForgetLocation()
+		c.OnSetAside()
 	}
 }
 

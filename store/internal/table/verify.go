@@ -58,7 +58,7 @@ func (s *Table) verifyCopies(h jobid.Handle, j *Slot, c *Copies) error {
 		return s.BadJob(h, "it waits for copies, but this node makes none, or it was queued before")
 	case j.state == jobstate.WaitRepl && !s.IsExternal(h) && c.waits&WaitsForStart == 0 && len(s.view.Zones) == 0 && s.Confirmed(h).Len() >= int(c.Sync()):
 		return s.BadJob(h, "it waits for copies that it has")
-	case j.IsActive() && (c.IsDormant() || c.AwaitsAdoption() || c.flags&FlagInherited != 0) && !s.IsStandby(h):
+	case j.IsActive() && (c.IsClockStopped() || c.AwaitsAdoption() || c.IsSuccessor()) && !s.IsStandby(h):
 		return s.BadJob(h, "this node has it, but leaves it to another one")
 	case (c.flags&FlagDraining != 0 || s.HandedOver(h)) && c.actAt == 0:
 		return s.BadJob(h, "it was given away, but has no deadline for the answer")

@@ -3,7 +3,9 @@ package table
 import (
 	"math/bits"
 
+	"github.com/disqo/disqo/store/internal/jobstate"
 	"github.com/disqo/disqo/store/internal/memory"
+	"github.com/disqo/disqo/store/internal/ownership"
 	"github.com/disqo/disqo/store/jobid"
 	"github.com/disqo/disqo/store/unit"
 )
@@ -47,6 +49,17 @@ func (s *slots) deadline(h jobid.Handle, j *Slot) unit.Millis {
 		at = min(at, s.InformAt(h))
 	}
 	return at
+}
+
+// dueTime returns when something is to be done next for an active job that is to enter its queue. c may be nil.
+func (c *Copies) dueTime(j *Slot) unit.Millis {
+	switch {
+	case j.state == jobstate.CopyDelayed:
+		return ownership.DelayEnd(j.qtime, j.RetryMillis())
+	case c == nil:
+		return j.qtime
+	}
+	return c.WakeTime(j.qtime)
 }
 
 // start starts the timer of a job. It must not be running.

@@ -1,6 +1,7 @@
 package protocol
 
 import (
+	"github.com/disqo/disqo/store/internal/ownership"
 	"github.com/disqo/disqo/store/internal/table"
 	"github.com/disqo/disqo/store/jobid"
 	"github.com/disqo/disqo/store/model"
@@ -25,28 +26,23 @@ func (s *Shard) onEnqueue(now unit.Millis, from nodeset.Node, m *wire.Enqueue, f
 	if h == 0 || !s.mergeReport(now, from, &report{id: m.ID, attributes: m.Attributes}, fx) {
 		return
 	}
-	j := s.Table.Slot(h)
-	c := s.Table.Copies(h)
-	switch {
-	case !j.IsActive(), c != nil && s.keepsLease(now, h, m.Number):
+	d := s.decision(now, h)
+	takes := d.OnEnqueue(from, m.Number)
+	s.carryOut(h, &d, fx)
+	if !takes {
 		return
-	case j.Retry() > 0 && c != nil && s.overtaken(now, c, from, m.Number):
-		return
-	case s.Table.HandedOver(h):
+	}
+	if s.Table.HandedOver(h) {
 		s.takeBack(h)
-	case j.IsSpent():
-		return
 	}
-	if c != nil {
-		c.Observe(m.Number)
-	}
+	j := s.Table.Slot(h)
 	if table.IsDead(s.Table.Generation(h)) {
 		s.Queues.MarkDead(now, h)
 		s.Table.JournalStateAndAttributes(h, table.Awaited, fx)
 		return
 	}
 	if paused := j.Retry() > 0 && s.Queues.JobQueue(j).Pause()&model.PauseIn != 0; m.DelayLeft <= 0 && !paused {
-		s.enqueue(now, h, j, byMove, fx)
+		s.enqueue(now, h, j, ownership.ByHandover, fx)
 		s.endMove(now, &m.ID, 0, fx)
 		return
 	}
