@@ -108,6 +108,9 @@ const (
 	WantedCopies           // a node reports the copies that its jobs should have, not those that exist
 	TrustedSilence         // the last report of a node counts although the node may be confirming jobs alone
 	UnheardReport          // a node that was just cut off confirms the only copy of a job before its peers know the queue
+	OutlivedCommand        // a giver follows an old command that a third node passes on, and so ignores the refusal of its handover
+	IgnoredRival           // the winner of a tie does not repeat its question to a holder that began its takeover later
+	LowNumbers             // a restarted owner takes its job back with low numbers, so a later handover seems overtaken
 	numBugs
 )
 
@@ -128,7 +131,8 @@ var names = [numBugs]string{
 	"uncounted try", "purge on arrival", "purged copies",
 	"own clock", "stale body", "stale history", "orphaned lease", "uncounted back-off", "deleting NACK",
 	"blind check", "hasty leaver", "endless wait", "hasty tally", "unnamed silence", "unsent erasure", "forgotten only copy",
-	"retried predecessor", "early displacement",
+	"retried predecessor", "early displacement", "wanted copies", "trusted silence", "unheard report",
+	"outlived command", "ignored rival", "low numbers",
 }
 
 // String returns the fault in a few words.

@@ -4,6 +4,7 @@ import (
 	"github.com/disqo/disqo/store/internal/jobstate"
 	"github.com/disqo/disqo/store/model"
 	"github.com/disqo/disqo/store/nodeset"
+	"github.com/disqo/disqo/store/planted"
 	"github.com/disqo/disqo/store/unit"
 	"github.com/disqo/disqo/store/wire"
 )
@@ -17,6 +18,7 @@ type Announcement struct {
 	Counts      wire.Counts
 	ByClient    bool // a command has just caused it
 	BackingOff  bool // it is OnLease, but no consumer has the job
+	IsRefusal   bool // this node has made it up; see BackAtGiver
 	NewHolder   bool // this node did not know Owner as a holder
 }
 
@@ -38,7 +40,7 @@ func (a *Announcement) takesBack() bool { return a.Location == InQueue || a.Back
 // Invariant: of two nodes that have the job queued and hear each other, exactly one gives way.
 func (d *Decision) OnAnnouncement(a Announcement) {
 	if d.ownerLostNumbers(&a) {
-		d.remindOwner(a.Left)
+		d.remind(a.Owner, a.Left)
 	}
 	d.returnAdoptedLease(&a)
 	if d.isBusy() {
@@ -203,10 +205,11 @@ func (d *Decision) wasGivenBack(a *Announcement) bool {
 	return a.isFirstHand() && model.Later(a.Number, d.number) && d.isBusy() && !d.View.Role.Leads() && d.IsGathered
 }
 
-// movedOnSinceCommand reports whether a third node passes on a command that this node has outlived. Following it would make this node
-// forget that it has dequeued the job, or to whom it has handed it over.
+// movedOnSinceCommand reports whether a command is so old that this node has had the job since. Following it would make this node forget
+// that it has dequeued the job, or to whom it has handed it over. Otherwise the sender itself is believed, because it may have lost its numbers.
 func (d *Decision) movedOnSinceCommand(a *Announcement) bool {
-	return a.ByClient && !a.isFirstHand() && !d.isBusy() && model.Later(d.number, a.Number)
+	isOld := a.ByClient && !d.isBusy() && model.Later(d.number, a.Number)
+	return isOld && (!a.isFirstHand() || d.awaitsReceiver()) && !planted.Is(planted.OutlivedCommand)
 }
 
 // namesDoubtedOwner reports whether a third node says that an ownerless job is still at its last owner, which could say so itself.
@@ -248,7 +251,7 @@ func (d *Decision) isNewer(a *Announcement) bool {
 	asking := d.owner != nodeset.Self && d.WaitsForAnswer()
 	unsure := d.location == Unknown || asking
 	switch {
-	case d.State == jobstate.Locating && a.Location == InQueue && !asking:
+	case d.State == jobstate.Locating && a.Location == InQueue && !asking && !a.IsRefusal:
 		return model.Later(a.Number, d.number) // otherwise that node may give way to what this one said before its freeze
 	case a.isFirstHand() && unsure:
 		return true // whatever the number, because the owner may have lost its numbers in a restart

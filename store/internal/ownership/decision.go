@@ -81,7 +81,7 @@ const (
 	AnnounceSoon             // say so to all holders a little later, if it is still true
 	Promise                  // send QUEUED, although the job has yet to enter the queue here
 	Relay                    // pass on which other node has the job, with the time that is left
-	Remind                   // tell the owner its own latest number, in a QUEUED that names it
+	Remind                   // tell the receiver the latest number, in a QUEUED that names it
 	Deny                     // send ABSENT
 	CheckCopy                // ask whether the receiver still holds a copy
 

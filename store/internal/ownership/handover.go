@@ -57,9 +57,10 @@ func (d *Decision) keepsLease(number uint32) bool {
 }
 
 // BackAtGiver returns the announcement that a node gives itself when it refuses an at-least-once job. It may have asked where the job is,
-// and would get no answer, because the giver had just given it away.
+// and would get no answer, because the giver had just given it away. Or the giver has denied having the job for that reason, and
+// both would queue it.
 func BackAtGiver(giver nodeset.Node, number uint32, retry unit.Millis, counts wire.Counts) Announcement {
-	return Announcement{From: giver, Owner: giver, Location: InQueue, Number: number, Left: retry, Counts: counts}
+	return Announcement{From: giver, Owner: giver, Location: InQueue, Number: number, Left: retry, Counts: counts, IsRefusal: true}
 }
 
 // Refusal says that a node has not taken the job of a handover.
@@ -81,12 +82,15 @@ func (d *Decision) IsRefused(r Refusal) bool {
 
 // wasGivenAgain reports whether another holder has taken the job over meanwhile, and has given it to the same node, which has kept it.
 func (d *Decision) wasGivenAgain(r Refusal) bool {
-	return r.Number != 0 && model.Later(d.number, r.Number)
+	return model.Later(d.number, r.Number)
 }
+
+// awaitsReceiver reports whether this node has handed the job over, and has not heard from the receiver since.
+func (d *Decision) awaitsReceiver() bool { return d.HandedOverTo(d.owner) && !d.IsUndelivered() }
 
 // OnNewLink is called when the link to some holders is new. A handover to one of them, or its refusal, may have been lost with the last link.
 func (d *Decision) OnNewLink(to nodeset.Set) {
-	if to.Has(d.owner) && d.HandedOverTo(d.owner) && !d.IsUndelivered() {
+	if to.Has(d.owner) && d.awaitsReceiver() {
 		d.OnOwnerless()
 	}
 }

@@ -4,6 +4,7 @@ import (
 	"github.com/disqo/disqo/store/internal/jobstate"
 	"github.com/disqo/disqo/store/model"
 	"github.com/disqo/disqo/store/nodeset"
+	"github.com/disqo/disqo/store/planted"
 	"github.com/disqo/disqo/store/unit"
 )
 
@@ -63,9 +64,6 @@ func (d *Decision) OnQuestion(q Question) {
 	if q.Purpose == ToTakeOver {
 		d.meetRival(q)
 	}
-	if d.ownerRetakesWithOldNumber(q) {
-		d.remindOwner(d.Retry)
-	}
 	asker := nodeset.Of(q.From)
 	atThirdNode := d.isAtThirdNode(q.From)
 	switch {
@@ -81,16 +79,19 @@ func (d *Decision) OnQuestion(q Question) {
 		d.observe(q.Number)
 		d.number++
 		d.send(Promise, asker)
-	case q.Purpose == ToAudit && !atThirdNode:
-		d.answerAudit(q.From)
-	case q.Purpose == ToAudit, d.isOvertaken(q.From, q.Number): // the answer is news, so the asker will wait
+	case q.Purpose == ToAudit && atThirdNode:
 		d.send(Relay, asker)
+	case q.Purpose == ToAudit:
+		d.answerAudit(q.From)
 	default:
-		if atThirdNode {
+		if atThirdNode { // the asker may doubt that owner and go on, so the tie is broken all the same
 			d.send(Relay, asker)
+		} else if d.askerHasOldNumber(q) {
+			d.remind(q.From, d.Retry)
 		}
+		d.withdrawDenial(q)
 		d.yieldTo(q.From)
-		d.goBefore(q)
+		d.goBefore(q.From)
 	}
 }
 
@@ -165,13 +166,13 @@ func (d *Decision) competes() bool {
 // goBefore is the other side of yieldTo: the winner of the tie makes sure that the loser has heard its question.
 //
 // Invariant: a question counts as the last one only if the job is due before the loser's wait ends.
-func (d *Decision) goBefore(q Question) {
-	if !d.isActive() || !d.winsTie(nodeset.Self, q.From) {
+func (d *Decision) goBefore(rival nodeset.Node) {
+	if !d.isActive() || !d.winsTie(nodeset.Self, rival) {
 		return
 	}
 	switch {
-	case d.rivalIgnoredQuestion(q):
-		d.sendQuestion(ToRetry, nodeset.Of(q.From))
+	case d.rivalMayHaveMissedQuestion():
+		d.sendQuestion(ToRetry, nodeset.Of(rival))
 	case d.phase == AskedOwner && d.Due > d.Now+AskOwnerBefore:
 		d.ask(d.Others)
 	case d.phase == AskedOwner: // if it asked all only in its turn, one late message would let both queue the job
@@ -179,7 +180,8 @@ func (d *Decision) goBefore(q Question) {
 	}
 }
 
-// rivalIgnoredQuestion reports whether the loser may have had no reason to yield when this node asked. A takeover begins without warning.
-func (d *Decision) rivalIgnoredQuestion(q Question) bool {
-	return d.phase == AskedAll && q.Purpose == ToTakeOver
+// rivalMayHaveMissedQuestion reports whether this node has sent its last question, although the loser goes on asking. That one may have had
+// no reason to yield then, because a takeover begins without warning, or it was down.
+func (d *Decision) rivalMayHaveMissedQuestion() bool {
+	return d.phase == AskedAll && !planted.Is(planted.IgnoredRival)
 }

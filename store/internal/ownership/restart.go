@@ -4,6 +4,7 @@ import (
 	"github.com/disqo/disqo/store/internal/jobstate"
 	"github.com/disqo/disqo/store/model"
 	"github.com/disqo/disqo/store/nodeset"
+	"github.com/disqo/disqo/store/planted"
 	"github.com/disqo/disqo/store/unit"
 )
 
@@ -19,8 +20,6 @@ import (
 //
 // A holder that is about to queue the job does not answer, and A hears its announcement instead. If an answer never comes, the job is taken
 // over or waits for its retry clock. A lease that is still running goes on at A, which announces it over each new link.
-//
-// An owner can thus go on without the latest number: the holders believe it if they are unsure (isNewer), and remind it (remindOwner).
 
 // The times after a start or freeze, in milliseconds.
 const (
@@ -226,7 +225,9 @@ func (d *Decision) OnAbsent(from nodeset.Node, number uint32, namesMore bool) {
 		return
 	}
 	d.noteDenied(from)
-	d.observe(number)
+	if !planted.Is(planted.LowNumbers) {
+		d.observe(number)
+	}
 	if namesMore {
 		d.askWhere(d.Others.Minus(d.Search.Denied), d.Search.Denied)
 		return
@@ -237,6 +238,13 @@ func (d *Decision) OnAbsent(from nodeset.Node, number uint32, namesMore bool) {
 func (d *Decision) noteDenied(from nodeset.Node) {
 	if d.Search.Open {
 		d.Search.Denied = d.Search.Denied.With(from)
+	}
+}
+
+// withdrawDenial is called for a question. A holder that has denied having the job may since have begun to take it over, and must deny again.
+func (d *Decision) withdrawDenial(q Question) {
+	if q.Purpose != ToLocate {
+		d.Search.Denied = d.Search.Denied.Without(q.From)
 	}
 }
 
@@ -271,44 +279,4 @@ func (d *Decision) OnDataLost(holder nodeset.Node, thawed bool) {
 func (d *Decision) wouldKnowOfDeliveryAt(holder nodeset.Node) bool {
 	witnesses := d.confirmed().And(d.View.Available()).Without(holder)
 	return d.State == jobstate.Locating && (d.Pending.Has(holder) || !witnesses.Empty())
-}
-
-// ownerLostNumbers reports whether the owner announces the job with a number that is far too low. The next owners would count on from there,
-// and seem to be overruled by an old command.
-func (d *Decision) ownerLostNumbers(a *Announcement) bool {
-	return a.isFirstHand() && a.Owner == d.owner && followsCommand(d.number, a.Number)
-}
-
-// ownerRetakesWithOldNumber reports whether the owner has restarted, and takes its own job over. With its low number, this node would
-// take a later handover for overtaken, and the job would have no owner.
-func (d *Decision) ownerRetakesWithOldNumber(q Question) bool {
-	return q.Purpose == ToTakeOver && d.owner == q.From && model.Later(d.number, q.Number)
-}
-
-// remindOwner tells the owner from which number to count on.
-func (d *Decision) remindOwner(left unit.Millis) {
-	d.Actions = append(d.Actions, Action{Verb: Remind, To: nodeset.Of(d.owner), Number: d.number, Left: left})
-}
-
-// OnReminder is called instead of OnAnnouncement when this node itself is said to have the job.
-func (d *Decision) OnReminder(a Announcement) {
-	if d.owner == nodeset.Self {
-		d.observe(a.Number)
-	}
-	if !d.gotOwnLeaseBack(&a) {
-		return
-	}
-	d.do(CopyDelivery)
-	if a.BackingOff && d.State == jobstate.CopyBackingOff {
-		d.become(jobstate.BackingOff, min(d.Now+a.Left, model.MaxTime-1))
-		d.OnLeased()
-		d.do(LogAttributes)
-		d.do(AnnounceSoon) // or the holder that is about to adopt the job would do so
-	}
-}
-
-// gotOwnLeaseBack reports whether this node has lost the job, and knows only the copy that the sender has just returned. Then a delivery
-// has yet to count here too, and a back-off goes on. The other holders expect that, so they would not answer a question.
-func (d *Decision) gotOwnLeaseBack(a *Announcement) bool {
-	return d.standsBy() && d.CanBackOff && d.location == Unknown && d.owner == a.From && d.number == a.Number
 }

@@ -122,6 +122,8 @@ func (d *Decision) meetRival(q Question) {
 		d.resign(q.From)
 	case d.standsBy() && d.phase == AskedToAdopt && goesFirst:
 		d.adoptLater()
+	case d.standsBy() && d.phase == AskedToAdopt && d.mayBeLeased(): // the rival had not asked yet when it heard this node, so it went on
+		d.sendQuestion(ToTakeOver, nodeset.Of(q.From))
 	case d.standsBy() && d.phase == InLine && followsCommand(d.number, q.Number) && !d.Rejoining:
 		d.OnTurn()
 	}

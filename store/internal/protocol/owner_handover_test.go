@@ -275,7 +275,7 @@ func TestOverdueRefusalIsAnnouncedAtOnce(t *testing.T) {
 	}
 	before := m.Sent[wire.KindQueued]
 	a.Apply(func(s *protocol.Shard) {
-		require.NoError(t, s.Receive(m.Now, 1, wire.Wrap(&wire.Refused{ID: id, Handover: 1}), &a.Fx))
+		require.NoError(t, s.Receive(m.Now, 1, wire.Wrap(&wire.Refused{ID: id, Handover: 1, Number: m.CopiesAt(id, 0).Number()}), &a.Fx))
 	})
 	require.Equal(t, "queued", m.States(id)[0])
 	require.Greater(t, m.Sent[wire.KindQueued], before)

@@ -21,7 +21,7 @@ func setNumber(c *table.Copies, number uint32) {
 	}
 }
 
-// setAsked lets the retry clock of a copy end until it is in a phase. No question is sent.
+// setAsked brings a waiting copy to AskedOwner or AskedAll. No question is sent.
 func setAsked(c *table.Copies, phase ownership.Phase) {
 	unconfirmed := nodeset.Of(c.Owner())
 	d := ownership.Decision{
@@ -29,8 +29,12 @@ func setAsked(c *table.Copies, phase ownership.Phase) {
 		Job:    ownership.Job{Retry: 1000, Others: unconfirmed, Pending: unconfirmed},
 		Record: ownership.Record{Knowledge: c.Knowledge, State: jobstate.CopyQueued},
 	}
-	for d.Phase() != phase {
+	d.OnTimer()
+	if phase == ownership.AskedAll {
 		d.OnTimer()
+	}
+	if d.Phase() != phase {
+		panic("the copy was not waiting")
 	}
 	c.Knowledge = d.Knowledge
 }
