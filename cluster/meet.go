@@ -9,7 +9,6 @@ import (
 	"net/netip"
 	"strings"
 	"sync"
-	"sync/atomic"
 	"time"
 )
 
@@ -26,7 +25,7 @@ var (
 )
 
 // handshake is an attempt to form one cluster with the node at an address, or with the nodes at several addresses.
-// Only answeredBy and outdated change.
+// Only answeredBy changes.
 //
 //	A: MEET(nonce)  ──▶ B   B accepts gossip again after a RESET
 //	B: reply(nonce) ──▶ A   A knows which node is there, and unhides it
@@ -40,16 +39,15 @@ type handshake struct {
 	until      time.Time // when to give up
 	answeredBy []string  // ids of the nodes that replied; guarded by Cluster.mu
 
-	outdated atomic.Pointer[Member] // an outdated node that replied
-	tried    chan struct{}          // capacity 1; signals a reply, or a failed try
+	tried chan struct{} // capacity 1; signals a reply, or a failed try
 }
 
 // Meet forms one cluster with the node at a host and client port. If busPort is 0, it is port + 10000. If a host name
 // has several addresses, Meet contacts the nodes at all of them.
 //
-// Meet waits for the first try, at most for meetPause, so that it can return admission.ErrOutdated. nil means only that
-// the attempt has begun. It lasts for cluster-node-timeout, but at least a second, and a failure is logged. An error is
-// one printable line.
+// Meet waits for the first try and the other node's hello, at most for meetPause, so that it can return admission.ErrOutdated.
+// nil means only that the attempt has begun. It lasts for cluster-node-timeout, but at least a second, and a failure is
+// logged. An error is one printable line.
 func (c *Cluster) Meet(host string, port, busPort int) error {
 	if len(c.bus.endpoints) == 0 {
 		return ErrNoBus
@@ -70,11 +68,13 @@ func (c *Cluster) Meet(host string, port, busPort int) error {
 		return ErrClosed
 	}
 	c.wake()
+	timeout := time.After(meetPause)
 	select {
 	case <-h.tried:
-	case <-time.After(meetPause):
+		return c.awaitRefusal(h, timeout)
+	case <-timeout:
+		return nil
 	}
-	return h.refusal()
 }
 
 // addHandshake registers a handshake with a target.
@@ -118,7 +118,7 @@ tries:
 		reason = shortReason(cmp.Or(err, errNoAnswer))
 		for range 10 {
 			c.sleep(meetPause / 10)
-			if err := h.refusal(); err != nil {
+			if _, err := c.refusal(h); err != nil {
 				reason = err.Error()
 				break tries
 			}

@@ -49,11 +49,9 @@ func (c *Cluster) handleMeetReply(m message) {
 			continue
 		}
 		p := c.peers[m.id]
-		sender := m.meta.member(m.id)
-		if sender.Outdated {
-			h.outdated.Store(&sender)
-		} else {
-			h.answeredBy = append(h.answeredBy, m.id)
+		h.answeredBy = append(h.answeredBy, m.id)
+		knownOutdated := p != nil && p.meta.epoch == m.meta.epoch && p.outdated()
+		if !m.meta.outdated && !knownOutdated {
 			known := p != nil && p.knownBefore(h.began)
 			if undoes := known || m.meta.forgotYou || m.meta.removed || c.removed.Load(); undoes && !h.unlisted {
 				c.beginEpoch(true)
@@ -64,7 +62,7 @@ func (c *Cluster) handleMeetReply(m message) {
 				}
 				c.wg.Go(func() { c.sendMet(m.id, nonce, h.until) })
 			} else {
-				c.greet(m.id, sender.bus())
+				c.greet(m.id, m.meta.member(m.id).bus())
 			}
 			c.peers.unhide(m.id, m.meta.epoch, !h.unlisted)
 		}

@@ -21,7 +21,7 @@ const (
 	flagForgotYou
 	flagMetEpoch // the met epoch is present
 	flagHostname // the host name is present
-	flagSince05  // a node without it is outdated
+	flagSince05  // a node without it is outdated, but so is one of 0.5
 )
 
 // meta is what a node tells all others about itself, by gossip. Its encoding is big-endian:
@@ -156,7 +156,6 @@ func decodeMeta(b []byte) (meta, error) {
 // member returns the node as a Member.
 func (m meta) member(id string) Member {
 	out := Member{ID: id, Port: m.port, TLSPort: m.tls, BusPort: m.bus, Version: min(m.high, versionHigh), Leaving: m.leaving}
-	out.Outdated = m.outdated
 	out.Zone = m.zone
 	out.SentinelPort = m.sentinel
 	out.Hostname = m.hostname

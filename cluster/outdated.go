@@ -3,31 +3,103 @@ package cluster
 import (
 	"fmt"
 	"slices"
+	"time"
 
 	"github.com/disqo/disqo/cluster/admission"
 )
 
-// A node of version 0.4 or older is outdated. Gossip shows that, because later versions set a flag in their meta. An outdated node gets
-// no link, but it still takes part in gossip, which cannot be prevented while nodes of 0.5 talk to both sides.
+// A node of version 0.5 or older is outdated, and package replication refuses its links. It still takes part in gossip, which cannot be
+// prevented while nodes of 0.6 talk to both sides. Gossip cannot tell 0.5 from 0.6, so the hello of a link decides.
 //
-//   - It cannot join, neither by MEET nor by gossip.
+//   - An outdated node cannot join, neither by MEET nor by gossip. A node of 0.5 is listed until its first hello, but gets no job.
 //   - If it is a member already, it stays one, and counts as failed. It holds copies of jobs, so it must hear of their
 //     acknowledgements after its upgrade.
+//   - So does a new node of 0.5 if this node has a supported peer. That peer may run 0.6 and share jobs with both, and no message tells
+//     0.6 from this version. A holder that is no member would miss acknowledgements.
 
-// IsOutdated reports whether gossip has said that a node is outdated, be it a member or not.
-func (c *Cluster) IsOutdated(id string) bool {
+// versionPause is the time between two checks of Meet for the version of a node.
+const versionPause = 2 * time.Millisecond
+
+func (p *peer) outdated() bool { return p.meta.outdated || p.outdatedHello }
+
+// NoteVersion is called with each hello of a node, on a link in either direction.
+func (c *Cluster) NoteVersion(id string, outdated bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	p := c.peers[id]
-	return p != nil && p.meta.outdated
+	if p == nil {
+		return
+	}
+	p.outdatedHello = outdated
+	if !outdated {
+		p.admit()
+	}
+	if p.alive || outdated {
+		p.failed = p.outdated()
+	}
+	c.peers.endTrials()
+	c.wake()
 }
 
-// refusal returns admission.ErrOutdated if an outdated node has replied.
-func (h *handshake) refusal() error {
-	if m := h.outdated.Load(); m != nil {
-		return admission.Outdated(m.ID, m.Address())
+// admit lets a peer stay a member, whatever version it runs.
+func (p *peer) admit() {
+	p.onTrial = false
+	p.refused = false
+}
+
+// endTrials admits or refuses the new nodes of 0.5, as soon as it is certain whether this node has a supported peer.
+func (t peerTable) endTrials() {
+	hasSupported := false
+	awaitsHello := false
+	for _, p := range t {
+		if p.shown() && !p.outdated() {
+			hasSupported = hasSupported || !p.onTrial
+			awaitsHello = awaitsHello || p.onTrial && p.alive
+		}
 	}
-	return nil
+	for _, p := range t {
+		switch {
+		case !p.onTrial || !p.outdatedHello || p.meta.outdated:
+		case hasSupported:
+			p.admit()
+		case !awaitsHello:
+			p.refused = true
+		}
+	}
+}
+
+// refusal returns admission.ErrOutdated if an outdated node has replied. pending says that the version of a node that has replied is
+// not known yet.
+func (c *Cluster) refusal(h *handshake) (pending bool, err error) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	for _, id := range h.answeredBy {
+		switch p := c.peers[id]; {
+		case id == c.id:
+		case p == nil || !p.alive:
+			pending = true
+		case p.outdated():
+			return false, admission.Outdated(id, p.member(id).Address())
+		case p.onTrial:
+			pending = true
+		}
+	}
+	return pending, nil
+}
+
+// awaitRefusal waits until the versions of the nodes that have replied are known, or until the timeout. Its result is that of refusal.
+func (c *Cluster) awaitRefusal(h *handshake, timeout <-chan time.Time) error {
+	for {
+		pending, err := c.refusal(h)
+		if !pending {
+			return err
+		}
+		select {
+		case <-timeout:
+			return nil
+		case <-time.After(versionPause):
+		}
+	}
 }
 
 // CheckVersions returns admission.ErrOutdated if most of the other running nodes are outdated, and names one of them. Then this
@@ -44,7 +116,7 @@ func (c *Cluster) CheckVersions() error {
 	for id, p := range c.peers {
 		switch {
 		case !p.alive:
-		case p.refused && !p.hidden && joins, p.meta.outdated && p.shown():
+		case p.refused && !p.hidden && joins, p.outdated() && p.shown():
 			outdated = append(outdated, id)
 		case p.shown():
 			current++

@@ -30,7 +30,9 @@ type peer struct {
 
 	onlyFromLink bool // known from the hello of a link but not from gossip, so it is not shown
 
-	refused bool // it is outdated and was no member, so it is not shown
+	outdatedHello bool // its latest hello has shown that it is outdated; see outdated.go
+	onTrial       bool // it was no member when gossip reported it, and its version may still keep it out
+	refused       bool // it is outdated and on trial, so it is not shown
 
 	hidden      bool // because of FORGET, or because it was RESET
 	didReset    bool // hidden because it was RESET
@@ -66,16 +68,16 @@ type peer struct {
 
 // visibleState is the part of a peer that is visible in Members.
 type visibleState struct {
-	shown, failed, replaced bool
-	meta                    meta
-	knownIP                 netip.Addr
+	shown, failed, replaced, outdated bool
+	meta                              meta
+	knownIP                           netip.Addr
 }
 
 func (p *peer) visible() visibleState {
 	if !p.shown() {
 		return visibleState{}
 	}
-	return visibleState{true, p.failed, p.replaced(), p.meta, p.knownIP}
+	return visibleState{true, p.failed, p.replaced(), p.outdated(), p.meta, p.knownIP}
 }
 
 // shown reports whether the peer is shown as a member.
@@ -126,6 +128,7 @@ func (p *peer) member(id string) Member {
 		m.Host = p.knownIP.String()
 	}
 	m.Replaced = p.replaced()
+	m.Outdated = p.outdated()
 	m.NoAddr = m.Host == ""
 	m.Failed = p.failed || m.Replaced
 	return m
@@ -161,6 +164,7 @@ func (t peerTable) setAlive(id string, m meta, now time.Time) {
 	if m.epoch != p.meta.epoch {
 		p.notified = false
 		p.nextNotice = time.Time{}
+		p.outdatedHello = p.outdatedHello && wasMember // it may have been upgraded, and only members are dialled
 	}
 	if p.replaced() && m.epoch > p.replacedEpoch {
 		p.returnedAt = now
@@ -172,7 +176,9 @@ func (t peerTable) setAlive(id string, m meta, now time.Time) {
 	if !m.ip.IsValid() {
 		p.knownIP = old // the node was restarted and does not know its address yet
 	}
-	p.refused = m.outdated && !wasMember
+	p.onTrial = p.onTrial || !wasMember
+	stillRefused := p.refused && p.outdatedHello
+	p.refused = p.onTrial && m.outdated || stillRefused
 	p.markAlive(now)
 	if stranger {
 		p.joinedAt = now
@@ -191,7 +197,7 @@ func (p *peer) markAlive(now time.Time) {
 	}
 	p.alive = true
 	p.dead = false
-	p.failed = p.meta.outdated
+	p.failed = p.outdated()
 	p.onlyFromLink = false
 	p.tries = 0
 	p.nextTry = time.Time{}

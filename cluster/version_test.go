@@ -10,7 +10,7 @@ import (
 	"github.com/disqo/disqo/cluster/admission"
 )
 
-// The tests in server/tests/released run the real versions 0.1 to 0.4. These give a node the gossip about one.
+// The tests in server/tests/released run the real versions 0.1 to 0.5. These give a node the gossip about one, and its hellos.
 
 // gossipAbout returns what gossip says about a node without an address, which is never contacted.
 func gossipAbout(id string, epoch int64, outdated bool) *memberlist.Node {
@@ -25,13 +25,11 @@ func TestOutdatedNodeBecomesNoMember(t *testing.T) {
 	g.NotifyJoin(gossipAbout(id, 1, true))
 	g.NotifyUpdate(gossipAbout(id, 2, true))
 	require.Len(t, a.Members(), 1)
-	require.True(t, a.IsOutdated(id))
 	require.NoError(t, a.CheckVersions(), "a node that joins nobody works on")
 
 	g.NotifyUpdate(gossipAbout(id, 3, false))
 	m, ok := a.find(id)
 	require.True(t, ok && !m.Failed && !m.Outdated, "after its upgrade: %+v", m)
-	require.False(t, a.IsOutdated(id))
 
 	gone := newID()
 	g.NotifyJoin(gossipAbout(gone, 1, true))
@@ -43,31 +41,95 @@ func TestOutdatedNodeBecomesNoMember(t *testing.T) {
 	})
 }
 
-func TestOutdatedMemberCountsAsFailed(t *testing.T) {
+// Gossip cannot tell 0.5 from 0.6.
+func TestNewNodeIsRefusedByItsHello(t *testing.T) {
 	t.Parallel()
 	a := startNode(t, nil)
 	id := newID()
 	g := a.gossip.Load()
-	g.NotifyJoin(gossipAbout(id, 1, false))
+	a.NoteVersion(id, true)
 	for epoch := range int64(2) {
-		g.NotifyUpdate(gossipAbout(id, 2+epoch, true))
-		m, ok := a.find(id)
-		require.True(t, ok && m.Failed && m.Outdated, "%+v", m)
+		g.NotifyUpdate(gossipAbout(id, 1+epoch, false))
+		require.Len(t, a.Members(), 2, "each new process is dialled")
+		a.NoteVersion(id, true)
+		g.NotifyUpdate(gossipAbout(id, 1+epoch, false))
+		require.Len(t, a.Members(), 1)
 	}
-	eventually(t, "logged", func() bool { return a.log.count("upgrade every node to 0.5 first") == 1 })
-	require.Zero(t, a.log.count("node failed"))
 	require.NoError(t, a.Save())
-	require.Len(t, a.ident.Peers(), 1, "it stays in nodes.conf")
+	require.Empty(t, a.ident.Peers())
 
-	g.NotifyUpdate(gossipAbout(id, 4, false))
+	a.NoteVersion(id, false)
 	m, ok := a.find(id)
 	require.True(t, ok && !m.Failed && !m.Outdated, "after its upgrade: %+v", m)
+}
+
+// The other peer may run 0.6, and share jobs with both.
+func TestNewNodeOf05StaysBesideASupportedPeer(t *testing.T) {
+	t.Parallel()
+	for name, test := range map[string]struct {
+		otherIsLate, otherIsOutdated bool
+		members                      int
+	}{
+		"both are new":          {members: 3},
+		"the other comes later": {otherIsLate: true, members: 3},
+		"both run 0.5":          {otherIsOutdated: true, members: 1},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			a := startNode(t, nil)
+			old := newID()
+			other := newID()
+			g := a.gossip.Load()
+			g.NotifyJoin(gossipAbout(old, 1, false))
+			if test.otherIsLate {
+				a.NoteVersion(old, true)
+			}
+			g.NotifyJoin(gossipAbout(other, 1, false))
+			a.NoteVersion(old, true)
+			_, listed := a.find(old)
+			require.Equal(t, !test.otherIsLate, listed, "a member is not dropped while the result is open")
+
+			a.NoteVersion(other, test.otherIsOutdated)
+			require.Len(t, a.Members(), test.members)
+			m, listed := a.find(old)
+			require.Equal(t, listed, m.Failed)
+		})
+	}
+}
+
+func TestOutdatedMemberCountsAsFailed(t *testing.T) {
+	t.Parallel()
+	for name, gossipShowsIt := range map[string]bool{"version 0.4": true, "version 0.5": false} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			a := startNode(t, nil)
+			id := newID()
+			g := a.gossip.Load()
+			g.NotifyJoin(gossipAbout(id, 1, false))
+			a.NoteVersion(id, false)
+			a.NoteVersion(id, !gossipShowsIt)
+			for epoch := range int64(2) {
+				g.NotifyUpdate(gossipAbout(id, 2+epoch, gossipShowsIt))
+				m, ok := a.find(id)
+				require.True(t, ok && m.Failed && m.Outdated, "%+v", m)
+			}
+			eventually(t, "logged", func() bool { return a.log.count("upgrade every node to 0.6 first") == 1 })
+			require.Zero(t, a.log.count("node failed"))
+			require.NoError(t, a.Save())
+			require.Len(t, a.ident.Peers(), 1, "it stays in nodes.conf")
+
+			g.NotifyUpdate(gossipAbout(id, 4, false))
+			a.NoteVersion(id, false)
+			m, ok := a.find(id)
+			require.True(t, ok && !m.Failed && !m.Outdated, "after its upgrade: %+v", m)
+		})
+	}
 }
 
 func TestCheckVersions(t *testing.T) {
 	t.Parallel()
 	member := peer{alive: true}
-	old := peer{alive: true, meta: meta{outdated: true}}
+	old := peer{alive: true, outdatedHello: true}
 	stopped := peer{meta: meta{outdated: true}}
 	stranger := peer{alive: true, refused: true, meta: meta{outdated: true}}
 	forgotten := peer{alive: true, refused: true, hidden: true, meta: meta{outdated: true}}

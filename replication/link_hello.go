@@ -24,7 +24,7 @@ type Hello struct {
 	Session  uint64     // identifies the connection; the dialling node chooses it, and the other repeats it
 	Leaving  bool       // the node is leaving the cluster
 	Boot     uint64     // identifies the process; changes at each start
-	Kinds    uint8      // the highest frame type that the node knows; versions up to 0.3 know too few, and are refused
+	Kinds    uint8      // the highest frame type that the node knows; versions up to 0.5 know too few, and are refused
 	To       nodeset.ID // the node that was dialled; zeros in an answer
 }
 
@@ -133,13 +133,13 @@ func (h *Hello) checkPeer(other *Hello) error {
 	return nil
 }
 
-// checkHello is checkPeer with what the node knows about the other one's version.
+// checkHello is checkPeer, and reports the other node's version to Options.Greeted.
 func (l *Links) checkHello(self, other *Hello) error {
 	err := self.checkPeer(other)
-	if err == nil && l.isOutdated(other.ID) {
-		return admission.Outdated(hexID(other.ID), other.address())
+	outdated := errors.Is(err, admission.ErrOutdated)
+	showsVersion := err == nil || outdated
+	if showsVersion && l.o.Greeted != nil {
+		l.o.Greeted(other.ID, outdated)
 	}
 	return err
 }
-
-func (l *Links) isOutdated(id nodeset.ID) bool { return l.o.Outdated != nil && l.o.Outdated(id) }

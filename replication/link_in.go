@@ -11,7 +11,6 @@ import (
 	"time"
 
 	"github.com/disqo/disqo/cluster/admission"
-	"github.com/disqo/disqo/store/nodeset"
 )
 
 const (
@@ -189,19 +188,6 @@ func (in *inboundLink) unregister() {
 	}
 }
 
-// closeInbound ends the newest link from a node, if there is one.
-func (l *Links) closeInbound(from nodeset.ID) {
-	l.mu.Lock()
-	var newest *inboundLink
-	if n := l.inbound[from]; n != nil {
-		newest = n.newest
-	}
-	l.mu.Unlock()
-	if newest != nil {
-		newest.nc.Close()
-	}
-}
-
 // receive introduces this node, and delivers frames until the link ends.
 func (in *inboundLink) receive() error {
 	l := in.links
@@ -223,9 +209,6 @@ func (in *inboundLink) receive() error {
 		err := in.deliverFrames()
 		if p != nil {
 			p.recordInbound(l.o.Now())
-		}
-		if err == nil && p == nil && l.isOutdated(in.hello.ID) { // peer.check does this for a peer
-			err = admission.Outdated(hexID(in.hello.ID), in.hello.address())
 		}
 		if err != nil {
 			l.sendCloseReason(in.nc, err)

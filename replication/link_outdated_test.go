@@ -6,7 +6,6 @@ import (
 	"log/slog"
 	"net"
 	"strings"
-	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -14,6 +13,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/disqo/disqo/store/nodeset"
+	"github.com/disqo/disqo/store/wire"
 )
 
 // outdatedHello returns the hello frame of a node of version 0.1. It ends before Kinds and To.
@@ -26,7 +26,7 @@ func outdatedHello(i byte) []byte {
 // A node of version 0.1 gets no link in either direction. It is told why, and the log names it once a minute.
 func TestOutdatedNodeIsRefused(t *testing.T) {
 	t.Parallel()
-	const path = "upgrade every node to 0.5 first"
+	const path = "upgrade every node to 0.6 first"
 	synctest.Test(t, func(t *testing.T) {
 		var log bytes.Buffer
 		n := &testNet{}
@@ -68,38 +68,49 @@ func TestOutdatedNodeIsRefused(t *testing.T) {
 	})
 }
 
-// Version 0.4 has the same hello as 0.5. Gossip may show the difference only after a link has begun.
-func TestLinkEndsWhenItsPeerTurnsOutToBeOutdated(t *testing.T) {
+// Each hello shows the version of its node, whichever side has dialled. One of another cluster shows nothing.
+func TestHelloShowsVersion(t *testing.T) {
 	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
-		var outdated atomic.Bool
-		n := &testNet{}
-		a := n.add(t, 1, func(o *Options) { o.Outdated = func(nodeset.ID) bool { return outdated.Load() } })
-		b := n.add(t, 2, nil)
-		a.links.SetPeers([]nodeset.ID{b.id})
-		b.links.SetPeers([]nodeset.ID{a.id})
-		for _, isOutdated := range []bool{false, true, false} {
-			outdated.Store(isOutdated)
-			time.Sleep(10 * time.Second)
-			require.Equal(t, !isOutdated, a.links.State(b.id).Up)
-			require.Equal(t, !isOutdated, b.links.State(a.id).Up)
-		}
-	})
-}
-
-// The outdated node is no member, so only it has dialled.
-func TestLinkOfAStrangerEndsWhenThatTurnsOutToBeOutdated(t *testing.T) {
-	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
-		var outdated atomic.Bool
-		n := &testNet{}
-		a := n.add(t, 1, func(o *Options) { o.Outdated = func(nodeset.ID) bool { return outdated.Load() } })
-		b := n.add(t, 2, nil)
-		b.links.SetPeers([]nodeset.ID{a.id})
-		for _, isOutdated := range []bool{false, true} {
-			outdated.Store(isOutdated)
-			time.Sleep(10 * time.Second)
-			require.Equal(t, !isOutdated, b.links.State(a.id).Up)
-		}
-	})
+	for name, test := range map[string]struct {
+		cluster  string
+		kinds    wire.Kind
+		outdated []bool
+	}{
+		"version 0.6":     {"test", wire.KindErase, []bool{false, false}},
+		"version 0.5":     {"test", wire.KindRateUse, []bool{true, true}},
+		"another cluster": {"other", wire.KindRateUse, nil},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			synctest.Test(t, func(t *testing.T) {
+				h := rawHello(2)
+				h.Cluster = test.cluster
+				h.Kinds = uint8(test.kinds)
+				n := &testNet{}
+				other := n.addRaw(2, func(nc net.Conn) {
+					defer nc.Close()
+					nc.Read(make([]byte, maxHello))
+					nc.Write(appendHelloFrame(nil, &h))
+					io.Copy(io.Discard, nc)
+				})
+				var outdated []bool
+				a := n.add(t, 1, func(o *Options) {
+					o.Greeted = func(id nodeset.ID, isOutdated bool) {
+						if id == other.id {
+							outdated = append(outdated, isOutdated)
+						}
+					}
+				})
+				ours, theirs := net.Pipe()
+				a.links.Accept(theirs)
+				go io.Copy(io.Discard, ours)
+				ours.Write(appendHelloFrame([]byte{'D'}, &h))
+				synctest.Wait()
+				a.links.SetPeers([]nodeset.ID{other.id})
+				synctest.Wait()
+				require.Equal(t, test.outdated, outdated)
+				a.links.Close()
+			})
+		})
+	}
 }

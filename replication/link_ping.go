@@ -6,7 +6,6 @@ import (
 	"log/slog"
 	"time"
 
-	"github.com/disqo/disqo/cluster/admission"
 	"github.com/disqo/disqo/store/unit"
 )
 
@@ -152,15 +151,9 @@ func (p *peer) check(now, timeout, maxSilence unit.Millis) (changed bool) {
 		p.links.lines.Say(slog.LevelWarn, logSource(p.id), "a node answers, but does not connect to this one; it counts as silent; "+
 			"open the bus port both ways, or, if it has forgotten this node, use CLUSTER MEET or CLUSTER FORGET", "node", hexID(p.id))
 	}
-	outdated := p.links.isOutdated(p.id) // that may have been unknown when the links began
-	if outdated {
-		p.links.closeInbound(p.id)
-	}
 	k := p.link.Load()
 	switch {
 	case k == nil:
-	case outdated:
-		k.out.fail(admission.ErrOutdated)
 	case silence >= maxSilence:
 		k.out.fail(fmt.Errorf("no answer for %v", time.Duration(silence)*time.Millisecond))
 	default:

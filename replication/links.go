@@ -27,7 +27,7 @@ const (
 	defaultMaxFrame    = 8 << 20
 )
 
-// Options connect Links to the node that they belong to. All functions except Outdated, Opened and Memory are required. They may be called
+// Options connect Links to the node that they belong to. All functions except Greeted, Opened and Memory are required. They may be called
 // from any goroutine.
 type Options struct {
 	// Self returns how the node introduces itself. Kinds must be set. If Versions is empty, only Version is spoken.
@@ -38,8 +38,9 @@ type Options struct {
 	// Heard is called when a node has introduced itself on an inbound link, before the first Receive from this link.
 	// The node may not be a peer.
 	Heard func(h Hello, remote net.Addr)
-	// Outdated reports whether a node runs a version that is too old for a link. Its hello may not show that.
-	Outdated func(id nodeset.ID) bool
+	// Greeted is called with each hello of a node of this cluster, on a link in either direction, and before Heard. outdated says
+	// that the node gets no link, because its version is too old.
+	Greeted func(id nodeset.ID, outdated bool)
 	// Opened is called before the first frame of an inbound link. From then on, what the node posts is not dropped for lack of a link.
 	Opened func(from nodeset.ID, session uint64)
 	// Receive gets the frames from a peer whose type is FirstType or higher, up to MaxRun of one type in a call. The calls for one peer

@@ -129,7 +129,7 @@ func (b *Broker) bus(cfg *config.Config) *peers.Bus {
 		Voters:           b.Identity.Voters(),
 		SaveVoters:       func(voters string) { b.Cluster.SetVoters(voters) },
 		Heard:            func(id, host string, port, busPort int) { b.Cluster.UpdateAddress(id, host, port, busPort) },
-		Outdated:         func(id string) bool { return b.Cluster.IsOutdated(id) },
+		Greeted:          func(id string, outdated bool) { b.Cluster.NoteVersion(id, outdated) },
 		Published:        func(channel, message []byte) { b.PublishHere(channel, message) },
 		EachSubscription: b.eachSubscription,
 		Address:          b.busAddress,

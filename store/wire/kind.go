@@ -63,8 +63,8 @@ const (
 	endOfKinds
 )
 
-// CommonKinds is the highest kind that every peer knows: the last one of version 0.5. Nodes that know fewer are refused.
-const CommonKinds = KindRateUse
+// CommonKinds is the highest kind that every peer knows: the last one of version 0.6. Nodes that know fewer are refused.
+const CommonKinds = KindErase
 
 // LastKind is the highest kind that this version knows. Nodes name theirs when a link begins.
 const LastKind = endOfKinds - 1

@@ -25,8 +25,8 @@ func (p *Peers) newLinks(o *Options) Links {
 			return p.Bus.Dial(ctx, hex.EncodeToString(id[:]))
 		},
 	}
-	if p.Bus.Outdated != nil {
-		options.Outdated = func(id nodeset.ID) bool { return p.Bus.Outdated(hex.EncodeToString(id[:])) }
+	if p.Bus.Greeted != nil {
+		options.Greeted = func(id nodeset.ID, outdated bool) { p.Bus.Greeted(hex.EncodeToString(id[:]), outdated) }
 	}
 	if p.Bus.Links != nil {
 		return p.Bus.Links(options)

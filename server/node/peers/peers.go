@@ -42,8 +42,8 @@ type Bus struct {
 	SaveVoters func(voters string)
 	// Heard is called when a peer says its address. It may be nil.
 	Heard func(id, host string, port, busPort int)
-	// Outdated reports whether a node runs a version that is too old for a link. It may be nil.
-	Outdated func(id string) bool
+	// Greeted is called with each hello of a node. outdated says that its version is too old for a link. It may be nil.
+	Greeted func(id string, outdated bool)
 	// Published is called with each message that a peer has published. The bytes are valid during the call. It may be nil.
 	Published func(channel, message []byte)
 	// EachSubscription calls begin, and then yield with each channel and pattern of this node's clients, until that returns

@@ -22,8 +22,8 @@ var releases = []string{"1a4eecd", "1de8fb5", "6fb5e40", "4ec6773", "33ec685", "
 
 var latest = releases[len(releases)-1]
 
-// oldestPeer is 0.5, the oldest release whose nodes work with this version.
-const oldestPeer = "33ec685"
+// oldestPeer is 0.6, the oldest release whose nodes work with this version.
+const oldestPeer = "12fd3036"
 
 var record = flag.Bool("record", false, "write the lists of the latest release")
 

@@ -55,7 +55,7 @@ func rivals(t *testing.T, programs []string) {
 	})
 }
 
-// The claim and the copies of a job with a key have tagged fields, which a node of 0.5 must get without.
+// The claim and the copies of a job with a key have tagged fields.
 func TestMixedClusterSendsNoUnknownMessages(t *testing.T) {
 	t.Parallel()
 	inBothDirections(t, oldestPeer, func(t *testing.T, origin, other string) {

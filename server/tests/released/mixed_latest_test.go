@@ -11,7 +11,7 @@ import (
 	"github.com/disqo/disqo/server/tests/servertest"
 )
 
-// What a node of 0.5 refuses works beside nodes of the latest release.
+// What 0.6 has added works beside nodes of the latest release.
 func TestMixedClusterHasFeaturesOf06(t *testing.T) {
 	t.Parallel()
 	inBothDirections(t, latest, func(t *testing.T, origin, other string) {

@@ -3,7 +3,6 @@
 package released
 
 import (
-	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -11,7 +10,7 @@ import (
 	"github.com/disqo/disqo/server/tests/servertest"
 )
 
-// Version 0.5 reads what REPLACE has left behind. While one of its nodes runs, REPLACE is refused.
+// Version 0.5 reads what REPLACE has left behind. The way back to it leads through 0.6.
 func TestReplaceAndGoingBack(t *testing.T) {
 	t.Parallel()
 	current := servertest.Binary(t)
@@ -23,12 +22,10 @@ func TestReplaceAndGoingBack(t *testing.T) {
 	deleted := add("deleted")
 	latestJob := add("latest")
 
-	old := releasedBinary(t, oldestPeer)
-	for i, n := range nodes {
-		n.restart(t, old)
-		nodes.awaitLinks(t)
-		if i == 0 {
-			require.Regexp(t, "^-ERR.*version 0.5", nodes[1].dial(t).Do(strings.Fields("ADDJOB q b 0 UNIQUE key REPLACE")...))
+	for _, release := range []string{"12fd3036", "33ec685"} {
+		for _, n := range nodes {
+			n.restart(t, releasedBinary(t, release))
+			nodes.awaitLinks(t)
 		}
 	}
 	c = nodes[0].dial(t)

@@ -19,12 +19,21 @@ import (
 // stay what they are in all later mixes.
 func TestUpgrade(t *testing.T) {
 	t.Parallel()
-	withEachPeer(t, upgradeAndGoBack)
+	withEachPeer(t, func(t *testing.T, release string) {
+		old := releasedBinary(t, release)
+		rollUnderLoad(t, old, servertest.Binary(t), old)
+	})
 }
 
-func upgradeAndGoBack(t *testing.T, release string) {
-	old := releasedBinary(t, release)
-	u := startUpgrade(t, old, listLoad(), keyLoad())
+// A cluster of a refused release keeps the same things on the way here through oldestPeer.
+func TestUpgradeByWayOfOldestPeer(t *testing.T) {
+	t.Parallel()
+	rollUnderLoad(t, releasedBinary(t, refusedRelease), releasedBinary(t, oldestPeer), servertest.Binary(t))
+}
+
+// rollUnderLoad starts a cluster of the first program, and gives all nodes each of the others in turn.
+func rollUnderLoad(t *testing.T, first string, others ...string) {
+	u := startUpgrade(t, first, listLoad(), keyLoad())
 	var state lasting
 	u.afterRestart = func(changed int, step string) {
 		nodes := u.dial(t)
@@ -34,27 +43,10 @@ func upgradeAndGoBack(t *testing.T, release string) {
 		awaitListCopies(t, nodes)
 	}
 	state.add(t, u.cluster[0].dial(t), "released")
-	u.roll(t, servertest.Binary(t), old)
+	u.roll(t, others...)
 	state.check(t, u.dial(t))
 	state.finish(t, u.dial(t))
 	awaitEmpty(t, u.dial(t), "fenced")
-}
-
-// A cluster of a refused release keeps its jobs on the way here through oldestPeer, one node after the other.
-func TestUpgradeByWayOfOldestPeer(t *testing.T) {
-	t.Parallel()
-	old := releasedBinary(t, refusedRelease)
-	nodes := startCluster(t, withLog, old, old, old)
-	var kept []string
-	for round, program := range []string{releasedBinary(t, oldestPeer), servertest.Binary(t)} {
-		kept = append(kept, keep(t, nodes.dial(t), fmt.Sprint("before round ", round+1))...)
-		for _, n := range nodes {
-			n.restart(t, program)
-			nodes.awaitLinks(t)
-		}
-	}
-	fetchKept(t, nodes.dial(t), kept)
-	awaitEmpty(t, nodes.dial(t), "kept", "dead")
 }
 
 // upgrade is a cluster whose nodes change their programs, and its load.
