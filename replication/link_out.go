@@ -30,7 +30,6 @@ type link struct {
 	frames  *frameReader
 	session uint64
 	boot    uint64 // see Hello
-	kinds   uint8  // see Hello
 	out     *outbox
 	done    chan struct{} // closed when the connection has ended
 }
@@ -96,7 +95,6 @@ func (p *peer) exchangeHellos(nc net.Conn, out *outbox) (*link, error) {
 		return nil, err
 	}
 	k.boot = other.Boot
-	k.kinds = other.Kinds
 	p.recordReply(time.Since(began))
 	return k, nil
 }

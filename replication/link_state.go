@@ -17,7 +17,6 @@ type LinkState struct {
 	Delayed  bool          // the peer is behind with reading bulk, although the window may have room
 	Session  uint64        // identifies the link; the peer's Receive gets the same number. 0 without a link
 	Boot     uint64        // identifies the peer's process, see Hello; 0 without a link
-	Kinds    uint8         // the highest frame type that the peer knows, see Hello; 0 without a link
 
 	// Refused says that the peer's process seems to be gone: a dial was refused, a proxy hung up, or another node answered. It stays
 	// true until a link works in either direction.
@@ -47,7 +46,6 @@ func (l *Links) State(id nodeset.ID) LinkState {
 		s.Session = k.session
 		s.Outbox = int(k.out.size())
 		s.Boot = k.boot
-		s.Kinds = k.kinds
 		s.Delayed = k.out.isDelayed()
 	} else {
 		s.Refused = p.refused.Load()

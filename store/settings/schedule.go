@@ -37,7 +37,8 @@ func FromSchedule(m *wire.Schedule) *Schedule {
 func (s *Schedule) Key() (Kind, string) { return KindSchedule, s.Name }
 
 // Merge implements Entry. The later definition wins. With the same one, more runs win, and then the later run: two nodes
-// may run a schedule at the same time. The skipped runs of a definition merge on their own, because version 0.5 leaves them out.
+// may run a schedule at the same time. The skipped runs of a definition merge on their own, because the node with
+// the most runs may not know them all.
 func (s *Schedule) Merge(other Entry) (Entry, bool) {
 	o := other.(*Schedule)
 	definition := cmp.Or(cmp.Compare(o.At, s.At), cmp.Compare(o.Text, s.Text))

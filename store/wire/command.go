@@ -49,7 +49,7 @@ type Command struct {
 	Body     []byte // NACK gives the job this one; nil: it keeps its body
 	TTL      uint32 // NACK lets the job live at least so many seconds from now
 
-	Unfinished bool // DELJOB spares jobs that have ended; a node of 0.5 would ignore this
+	Unfinished bool // DELJOB spares jobs that have ended
 }
 
 // HasReason reports whether Text says why jobs have failed.

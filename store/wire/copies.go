@@ -56,7 +56,7 @@ type Copy struct {
 	ForLeader  bool   // the receiver leads, and needs the job for a list
 	Reserve    bool   // only in ReplJob: the job continues accepted work, so a full node takes it too
 
-	// Provisional says that the sender may recall the job; see Dropped. Only ReplJob has it, and version 0.5 ignores it.
+	// Provisional says that the sender may recall the job; see Dropped. Only ReplJob has it.
 	Provisional bool
 
 	// WithoutBody says that the receiver probably holds the job. If not, it answers NeedBody.
@@ -155,7 +155,7 @@ type Refused struct {
 	Handover  uint8
 	HoldsCopy bool
 	QueuedAt  unit.Millis // that of the YourJob
-	Number    uint32      // likewise; 0 from version 0.5
+	Number    uint32      // likewise
 }
 
 const refusedHoldsCopy = 1 << 0
@@ -244,7 +244,7 @@ type Dropped struct {
 	Holders       nodeset.Set // the nodes that the sender has left the job to, if it had a copy
 	Asked         bool        // this answers a question, so a copy may still be on its way to the sender
 	AOFIncomplete bool        // the sender has lost jobs in a restart, and may have delivered this one before
-	Recall        bool        // its origin has given up adding the job, so a provisional copy goes too; version 0.5 keeps it
+	Recall        bool        // its origin has given up adding the job, so a provisional copy goes too
 	Cutoff        Cutoff      // of the recall
 }
 

@@ -101,7 +101,7 @@ const FailureFixed = 8 + 4 + 2 + 1 + 4 + 4
 // Size returns the size of the encoding.
 func (f *Failure) Size() int { return FailureFixed + len(f.Worker) + len(f.Trace) }
 
-// The flags of a Failure are encodedCrashed, and above it the Loss, which version 0.5 ignores.
+// The flags of a Failure are encodedCrashed, and above it the Loss, which is 0 in the data of version 0.5.
 const (
 	encodedCrashed   = 1
 	encodedLossShift = 1

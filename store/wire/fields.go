@@ -87,7 +87,7 @@ const MaxGroup = 512
 //	priority 4 | first back-off 4 | longest back-off 4 | generation 4 |
 //	max tries 2 | tries 2 | priority changes 2 | flags 1 | reason length 2 | reason
 //
-// The reason length noReason says that the reason is not included. Version 0.5 says Expired only by ExpiredReason. So the
+// The reason length noReason says that the reason is not included. The data of version 0.5 say Expired only by ExpiredReason. So the
 // encoding marks the opposite case: a consumer's reason with that text.
 const (
 	// AttributesSize is the size of the encoding without the reason.

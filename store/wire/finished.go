@@ -118,7 +118,7 @@ type Finished struct {
 	Key        string
 	Holders    nodeset.Set // the nodes that should keep it
 	End        End
-	FixedRepl  bool // Job.Repl does not grow with the default. Version 0.5 neither sets nor keeps it
+	FixedRepl  bool // Job.Repl does not grow with the default. It is false in the data of version 0.5
 }
 
 // finishedFixedRepl is a flag besides those of a packet with a job.

@@ -69,7 +69,7 @@ type Claimed struct {
 	Predecessors []Predecessor // up to MaxPredecessors
 }
 
-// Holding is what a node has of a job. Version 0.5 ignores it, and sends the zero value.
+// Holding is what a node has of a job.
 type Holding struct {
 	InDoubt bool   // the node knows neither that the job has ended, nor that it has got all its copies
 	HasCopy bool   // its AOF has a copy that cannot be recalled

@@ -57,7 +57,7 @@ const (
 	KindClock    // see Clock
 	KindRevision // see Revised
 	KindRateUse
-	KindTagged   // no message has it; a node that knows it reads tagged fields
+	KindTagged   // no message has it; version 0.6 sends tagged fields only to nodes that know it
 	KindCoverage // see Coverage
 	KindErase    // see Erase
 	endOfKinds

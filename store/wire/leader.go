@@ -37,7 +37,7 @@ type Lead struct {
 	Contacts  Contacts
 	Voters    string // the nodes whose majority it needs, as package quorum writes them; "": none
 
-	KnowsStages bool // always true; a leader of 0.5 makes no stages without it
+	KnowsStages bool // always true; a reader ignores Deferred without it
 	HasBacklog  bool // it holds too many jobs for the first stage
 
 	// These depend on the receiver.
@@ -135,7 +135,7 @@ type Gather struct {
 	Stage Stage // of a question for offers: the queues that it is about
 	Sizes []QueueSize
 
-	LacksKinds bool // always false; a follower of 0.5 would take the sender for one of 0.4
+	LacksKinds bool // always false; nobody reads it, but its bit is part of the protocol
 }
 
 const (

@@ -116,7 +116,7 @@ func (m *WillQueue) pack() packet {
 type Delayed struct {
 	ID       jobid.ID
 	Adopted  bool // the sender has taken the job over, and gives way to its former owner
-	MayYield bool // always true; without it, a node of 0.5 gives way whoever wins the draw
+	MayYield bool // always true; nobody reads it, but its bit is part of the protocol
 }
 
 const (

@@ -4,7 +4,7 @@ import "github.com/disqo/disqo/store/unit"
 
 // Pause has the latest PAUSE bcast and the latest pause-tube of a queue; see settings.Queue.
 //
-// The amount, time and stamp of its packet have the joint effect of the two pauses. Nodes of 0.5 expect this encoding.
+// The amount, time and stamp of its packet have the joint effect of the two pauses.
 type Pause struct {
 	Queue  []byte
 	State  uint8       // of PAUSE: a model.Pause

@@ -1,7 +1,7 @@
 package wire
 
 // A consumer reports its progress with WORKING. The text goes to the job's owner in Command.Text, and from there to the other holders in
-// Leased. A node of 0.5 ignores it in both.
+// Leased.
 
 // MaxProgress is the maximum length of a progress text, in bytes.
 const MaxProgress = 512

@@ -8,7 +8,7 @@ import (
 	"github.com/disqo/disqo/store/unit"
 )
 
-// Skips says which runs of a schedule have added no job. Version 0.5 ignores it, and sends the zero value.
+// Skips says which runs of a schedule have added no job.
 type Skips struct {
 	Count uint32      // it stops at the largest value
 	Cause SkipCause   // of the last one

@@ -6,13 +6,13 @@ import (
 	"github.com/disqo/disqo/store/jobid"
 )
 
-// Whatever a message has gained since version 0.5 is in its tagged fields. They follow the packet, and the top bit of the kind says so:
+// New data of a message goes into its tagged fields. They follow the packet, and the top bit of the kind says so:
 //
 //	packet | fields | length of the fields 4
 //	field: tag 1 | length, a varint | value
 //
-// A reader skips the tags that it does not know, so a field can be added at any time. A node of 0.5 does not know the bit. It gets the
-// packet without its fields (Untag), so a message must be safe without any of them.
+// A reader skips the tags that it does not know, so a field can be added at any time. A message must be safe without a field
+// that the previous release does not know.
 
 // Tagged is the bit of a Kind that says that fields follow the packet.
 const Tagged Kind = 1 << 7
@@ -164,12 +164,4 @@ func cutTagged(src []byte) (packet []byte, fields tagged, ok bool) {
 		}
 	}
 	return src[:start], fields, true
-}
-
-// Untag returns a message from Append as a node of 0.5 must get it. The result aliases payload.
-func Untag(kind Kind, payload []byte) (Kind, []byte) {
-	if kind&Tagged != 0 {
-		payload, _, _ = cutTagged(payload)
-	}
-	return kind.Bare(), payload
 }

@@ -9,19 +9,6 @@ import (
 	"github.com/disqo/disqo/store/jobid"
 )
 
-func TestUntagLeavesTheMessageOf05(t *testing.T) {
-	t.Parallel()
-	id := jobid.ID{1}
-	data, kind := Append(nil, &Dropped{ID: id, Asked: true, Recall: true, Cutoff: CutoffAfter(5)}, node{})
-	require.Equal(t, KindDropped|Tagged, kind)
-	want, wantKind := Append(nil, &Dropped{ID: id, Asked: true}, node{})
-	for range 2 { // a message without fields stays as it is
-		kind, data = Untag(kind, data)
-		require.Equal(t, wantKind, kind)
-		require.Equal(t, want, data)
-	}
-}
-
 func TestUnknownTagsAreSkipped(t *testing.T) {
 	t.Parallel()
 	packet, kind := Append(nil, &Dropped{ID: jobid.ID{1}}, node{})

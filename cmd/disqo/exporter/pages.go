@@ -198,7 +198,7 @@ func (e *exporter) completePage(section, cursor string) (*page, error) {
 		case len(silent) > 0 && attempt < pageAttempts:
 			time.Sleep(attemptPause)
 		case len(silent) > 0 && !e.force:
-			return nil, fmt.Errorf("jobs may be missing: no answer from node %s, which is down, unreachable or older than 0.5.\n"+
+			return nil, fmt.Errorf("jobs may be missing: no answer from node %s, which is down, unreachable or too old.\n"+
 				"If %s has not joined its cluster or was removed from it, export through another node. If it is the only node, remove its directive join.\n"+
 				"If an address is named, check join, cluster-name and cluster-secret on the nodes that try to join it.\n"+
 				"Otherwise start the missing node, or remove it with CLUSTER FORGET. --force saves what the other nodes have. For older nodes, use BACKUP",

@@ -4,7 +4,6 @@ import (
 	"github.com/disqo/disqo/server/command/newjob"
 	"github.com/disqo/disqo/server/config"
 	"github.com/disqo/disqo/server/internal/arg"
-	"github.com/disqo/disqo/server/internal/fault"
 	"github.com/disqo/disqo/server/session"
 	"github.com/disqo/disqo/store/unit"
 )
@@ -14,8 +13,8 @@ import (
 func AddJob(s *session.Session, args [][]byte) {
 	var req newjob.Request
 	err := req.Parse(args, &s.Attributes, s.Config.Get(), s.Node.Rules.Book().For(args[1]), s.Node.Queues.DefaultCopies())
-	if err == nil && req.Spec.Displaces {
-		err = checkReplace(s)
+	if err == nil && req.Spec.Displaces && s.Exec.IsRunning() {
+		err = newjob.ErrReplaceInMulti
 	}
 	if err != nil {
 		s.Fail(err)
@@ -24,17 +23,6 @@ func AddJob(s *session.Session, args [][]byte) {
 		s.Add(&req.Spec, req.Timeout, req.Async)
 	}
 	s.Attributes.Group = nil // it would keep the client's input from being freed
-}
-
-// checkReplace returns why this client cannot use REPLACE now, or nil.
-func checkReplace(s *session.Session) error {
-	switch {
-	case s.Exec.IsRunning():
-		return newjob.ErrReplaceInMulti
-	case s.Node.Peers.HasOlderPeer():
-		return fault.Reply("ERR REPLACE cannot be used while a node runs version 0.5: upgrade all nodes first")
-	}
-	return nil
 }
 
 func TimeoutOfAddJob(args [][]byte, _ *config.Config) (unit.Millis, error) {

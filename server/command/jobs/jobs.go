@@ -2,15 +2,11 @@ package jobs
 
 import (
 	"github.com/disqo/disqo/server/internal/arg"
-	"github.com/disqo/disqo/server/internal/fault"
 	"github.com/disqo/disqo/server/session"
 	"github.com/disqo/disqo/store/jobid"
 	"github.com/disqo/disqo/store/model"
 	"github.com/disqo/disqo/store/wire"
 )
-
-const errUnfinishedWithOlderPeer fault.Reply = "ERR DELJOB UNFINISHED is refused while a node runs version 0.5, which could erase a result; " +
-	"upgrade all nodes first"
 
 // DELJOB id [id ...] [UNFINISHED] [CLUSTER|LOCAL]
 func DelJob(s *session.Session, args [][]byte) {
@@ -22,8 +18,6 @@ func DelJob(s *session.Session, args [][]byte) {
 	}
 	partOfAtomicStep := !s.MayFanOut() || s.Exec.ReplacesJobs()
 	switch scope := s.Scope(named); {
-	case deletion.Unfinished && s.Node.Peers.HasOlderPeer():
-		s.Fail(errUnfinishedWithOlderPeer)
 	case scope == arg.ScopeLocal:
 		s.Owners.DeleteJobs(deletion, distinct(args[1:]))
 	case scope == arg.ScopeUnified && partOfAtomicStep: // it cannot wait for oweErasures, so no node is excused for a job that has ended

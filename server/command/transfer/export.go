@@ -76,11 +76,11 @@ func export(s *session.Session, args [][]byte) error {
 	if err != nil {
 		return err
 	}
-	unknown, err := unknownNodes(s, string(args[2]))
+	q, err := s.BeginFanOutFor(arg.ScopeUnified, absence.Concern{Queues: wantedQueues(s, sel), Ended: true})
 	if err != nil {
 		return err
 	}
-	q, err := s.BeginFanOutFor(arg.ScopeUnified, absence.Concern{Queues: wantedQueues(s, sel), Ended: true})
+	unknown, err := unknownNodes(s, q, string(args[2]))
 	if err != nil {
 		return err
 	}

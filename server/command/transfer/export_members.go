@@ -14,7 +14,7 @@ const ExportMembersPart = "export-members"
 
 // unknownNodes returns the ids or addresses of nodes that belong to the cluster, but that this node cannot ask. Only a first page looks
 // for them, because a later change of the members ends the export.
-func unknownNodes(s *session.Session, cursor string) (unknown []string, err error) {
+func unknownNodes(s *session.Session, q *session.FanOut, cursor string) (unknown []string, err error) {
 	if cursor != "0" {
 		return nil, nil
 	}
@@ -22,10 +22,6 @@ func unknownNodes(s *session.Session, cursor string) (unknown []string, err erro
 		return unreached, nil
 	}
 	known := append([]string{s.Node.Self.ID()}, s.Node.Peers.IDs()...)
-	q, err := s.BeginFanOut() // not that of the page, because version 0.5 does not answer
-	if err != nil {
-		return nil, err
-	}
 	answers, err := q.AskAll(ExportMembersPart)
 	if err != nil {
 		return nil, err

@@ -81,7 +81,7 @@ func (c *importCall) probe(jobs []*importItem, probes []queueing.Probe) ([]findi
 		return nil, err
 	}
 	if !c.q.Complete() && !c.force && 2*len(answers) <= c.s.Node.Peers.Size() {
-		return nil, c.q.Incomplete("half of the nodes or more are down, or older than 0.5: start or upgrade them, remove them with CLUSTER FORGET, or force the import")
+		return nil, c.q.Incomplete("half of the nodes or more are down, or too old: start or upgrade them, remove them with CLUSTER FORGET, or force the import")
 	}
 	found := make([]finding, len(jobs))
 	for _, a := range answers {

@@ -55,21 +55,10 @@ export function jobList({ query, peek, state, none, wanted, repeats, onChange, l
     return { paths, nodeOrder, keeps, scan, found: new Map(), sorted: Boolean(nodeOrder) }
   }
 
-  // step returns the next jobs of a pass. A node of version 0.5 refuses to sort by due time, so the pass then does without that.
-  async function step(p, signal) {
-    try {
-      return await p.scan.next(signal)
-    } catch (error) {
-      if (p.nodeOrder !== 'soonest' || error.status !== 400) throw error
-      Object.assign(p, { nodeOrder: undefined, scan: new Scan(p.paths, 'jobs'), sorted: false })
-      return []
-    }
-  }
-
   // read continues a pass until it has enough jobs, or all.
   async function read(p, enough, signal, afterStep) {
     while (!p.scan.done && p.found.size <= enough) {
-      for (const job of await step(p, signal)) p.found.set(job.id, { state: 'queued', ...job, readAt: now() }) // QPEEK has no state
+      for (const job of await p.scan.next(signal)) p.found.set(job.id, { state: 'queued', ...job, readAt: now() }) // QPEEK has no state
       afterStep?.()
     }
     if (!p.scan.done || p.sorted || peek || limit > pageSize) return // rows must not move after "Show more"

@@ -242,19 +242,12 @@ func (a *Absence) review() {
 	a.inTransition.Store(inTransition)
 }
 
-// works reports whether the process that has made the last report of a peer answers. If the peer has gone back to 0.5, it forgets
-// that report, and the debts.
+// works reports whether the process that has made the last report of a peer answers.
 func (a *Absence) works(v *model.View, number nodeset.Node, p *peer) bool {
 	if !round.Answering(v).Has(number) {
 		return false
 	}
-	link := a.peers.Link(number)
-	if link.Up && wire.Kind(link.Kinds) < wire.KindCoverage {
-		p.report = nil
-		p.debts = debts{}
-		return true
-	}
-	return p.report != nil && !p.report.Stopped && p.report.StartID == link.Boot
+	return p.report != nil && !p.report.Stopped && p.report.StartID == a.peers.Link(number).Boot
 }
 
 // allHaveTakenOver reports whether each peer that is not down itself answers for the jobs of a node.

@@ -7,7 +7,7 @@
 //   - By that report, each job that the command concerns has more copies than nodes are missing.
 //
 // Each node reports the facts for this to its peers when they change (COVERAGE), so the decision needs no message. A node of 0.6 knows
-// the copies that exist only when it stops. A node of 0.5 reports nothing. It is never excused, and no other node is while it is a member.
+// the copies that exist only when it stops.
 //
 //	excuse.go   the decision; read it first
 //	absence.go  what this node knows about its peers

@@ -103,8 +103,7 @@ func (a *Absence) askForReceipt(number uint64, to nodeset.Node) bool {
 	p := a.byNode[a.peers.Index.ID(to)]
 	isTold := p != nil && p.told.version == a.own.version && p.told.session == link.Session
 	a.mu.Unlock()
-	needsNone := link.Up && wire.Kind(link.Kinds) < wire.KindCoverage
-	return (isTold || needsNone) && a.node.AskForReceipt(number, to)
+	return isTold && a.node.AskForReceipt(number, to)
 }
 
 // Poll reports whether the wait is over, and whether enough peers have the report.

@@ -225,7 +225,7 @@ func (a *Absence) tellPeers() {
 		p := a.peerOf(a.peers.Index.ID(number))
 		link := a.peers.Link(number)
 		due := told{version: a.own.version, takeovers: a.own.takeovers, session: link.Session}
-		if p.told == due || wire.Kind(link.Kinds) < wire.KindCoverage {
+		if p.told == due {
 			continue
 		}
 		send := func(report *wire.Coverage) bool {

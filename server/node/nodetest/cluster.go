@@ -188,7 +188,7 @@ func (m Links) State(id nodeset.ID) replication.LinkState {
 	}
 	return replication.LinkState{
 		Up: !o.Stopped && !o.Cut, Pong: cmp.Or(o.SlowSince, m.Cluster.Now+m.ClockAhead), PingSent: o.SlowSince,
-		Session: o.Boot + o.Resets, Boot: o.Boot, Outbox: o.Waiting, Refused: o.Refuses, Kinds: uint8(wire.LastKind),
+		Session: o.Boot + o.Resets, Boot: o.Boot, Outbox: o.Waiting, Refused: o.Refuses,
 		MemoryUsed: o.Shards.Used(), MemoryMax: o.Shards.MaxMemory(),
 	}
 }

@@ -37,22 +37,6 @@ func (p *Peers) newLinks(o *Options) Links {
 // Link returns the state of the link to a peer.
 func (p *Peers) Link(peer nodeset.Node) replication.LinkState { return p.Links.State(p.Index.ID(peer)) }
 
-// ReadsTags reports whether the node at the other end of the link to a peer knows tagged fields. One of version 0.5 does not.
-func (p *Peers) ReadsTags(peer nodeset.Node) bool {
-	return wire.Kind(p.Link(peer).Kinds) >= wire.KindTagged
-}
-
-// HasOlderPeer reports whether a peer with a link runs version 0.5.
-func (p *Peers) HasOlderPeer() bool {
-	members := p.View().Members()
-	for i := range members.Len() {
-		if kinds := wire.Kind(p.Link(members.At(i)).Kinds); kinds != 0 && kinds < wire.KindTagged {
-			return true
-		}
-	}
-	return false
-}
-
 // smallFrame is the size in bytes that most messages of Send fit in.
 const smallFrame = 64
 

@@ -20,7 +20,7 @@ const (
 	ForceAck        // see store.Shard.ForceAck
 	ForgetEnd       // see store.Shard.ForgetEnd
 
-	confirmPresence Probe = 128 // plus the number of holders; version 0.5 only looks
+	confirmPresence Probe = 128 // plus the number of holders
 )
 
 // ConfirmPresence returns the probe for a job that so many nodes have called Present; see store.Shard.ConfirmPresence.

@@ -87,7 +87,7 @@ func TestTakenKey(t *testing.T) {
 	}
 }
 
-// A node of version 0.5 declares the schedule again, without its skipped runs.
+// Another node declares the schedule again before it has heard of the skipped runs.
 func TestSkipsSurviveADeclaration(t *testing.T) {
 	t.Parallel()
 	n := newMayNode(t)

@@ -88,10 +88,6 @@ func (ss *Shards) post(out *model.Outbox, frame *[]byte, j *Journal) {
 		if mail.Safe && j != nil && !planted.Is(planted.GotJobBeforeLog) {
 			wait = aofWaiter{j}
 		}
-		if mail.Kind&wire.Tagged != 0 {
-			bundles.flush() // keeps the order of the messages
-			ss.postUntagged(mail, payload, wait)
-		}
 		batched := endsJob(mail.Kind.Bare())
 		mail.To.Each(func(number nodeset.Node) bool {
 			if bundled && bundles.add(number, mail, payload) {
@@ -114,22 +110,6 @@ func (ss *Shards) post(out *model.Outbox, frame *[]byte, j *Journal) {
 		*frame = nil
 	}
 	out.Reset()
-}
-
-// postUntagged posts a message without its tagged fields to the peers that cannot read these, and removes those peers from mail.To.
-func (ss *Shards) postUntagged(mail *model.Mail, payload []byte, wait replication.LogWait) {
-	kind, bare := wire.Untag(mail.Kind, payload)
-	var older nodeset.Set
-	mail.To.Each(func(number nodeset.Node) bool {
-		if !ss.peers.ReadsTags(number) {
-			older = older.With(number)
-		}
-		return true
-	})
-	if !older.Empty() {
-		ss.peers.Send(older, kind, func(dst []byte) []byte { return append(dst, bare...) }, wait)
-		mail.To = mail.To.Minus(older)
-	}
 }
 
 // endsJob reports whether messages of a kind spread an acknowledgement, which its client does not wait for.

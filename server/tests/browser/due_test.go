@@ -45,12 +45,6 @@ func TestDelayedJobsByDueTime(t *testing.T) {
 		b.click("Show more")
 		seeFirst(n)
 	}
-
-	// During an upgrade, a node may refuse to sort.
-	b.eval(`const realFetch = fetch
-		window.fetch = (url, options) => url.includes('soonest') ? Promise.resolve(new Response('', { status: 400 })) : realFetch(url, options); null`)
-	b.visit("#/queue/reminders/delayed")
-	b.see("The first 50 found")
 }
 
 // A job's page says what happens at the end of its TTL, which depends on the profile, the queue's settings and the job.

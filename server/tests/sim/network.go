@@ -358,7 +358,6 @@ func (ls *links) State(id nodeset.ID) (st replication.LinkState) {
 	st = replication.LinkState{Up: l.up, Pong: l.pong, Refused: l.refused, ClosedAt: l.closedAt}
 	if l.up {
 		st.Session = l.session
-		st.Kinds = uint8(wire.LastKind)
 		st.Outbox = int(l.inFlight)
 		st.Pong = l.lastAnswer()
 		st.Boot = l.to.node.Self.StartID
