@@ -90,7 +90,7 @@ func (s *Shard) hasMadeAllCopies(h jobid.Handle) bool {
 type copyCount struct {
 	holders nodeset.Set
 	repl    uint16 // 0: the nodes have only its key
-	settled bool   // a node has no doubt, or has version 0.5
+	settled bool   // a node has no doubt
 
 	dead bool        // a node has it as a dead job
 	age  unit.Millis // see wire.Holding
