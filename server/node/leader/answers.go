@@ -288,7 +288,7 @@ func (l *Leader) sendPastElements(t *task) {
 		return
 	}
 	m := &wire.Gather{Step: wire.Past, Names: make([][]byte, t.shard+1)}
-	l.shards.All()[t.shard].Read(func(s *store.Shard) { m.Names[t.shard] = s.PastElements() })
+	l.shards.All()[t.shard].Read(func(s *store.Shard) { m.Names[t.shard] = s.PastElements.Encode() })
 	if len(m.Names[t.shard]) > 0 {
 		l.sendGather(nodeset.Of(t.from), m, nil)
 	}

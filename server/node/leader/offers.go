@@ -104,7 +104,7 @@ func (l *Leader) receiveChangeCounts(counts [][]byte) {
 func (l *Leader) receivePastElements(byShard [][]byte) {
 	for i := range min(len(byShard), len(l.shards.All())) {
 		if len(byShard[i]) > 0 {
-			l.shards.ApplyUnlogged(l.shards.All()[i], func(s *store.Shard, now unit.Millis, _ *model.Effects) { s.MergePastElements(now, byShard[i]) })
+			l.shards.ApplyUnlogged(l.shards.All()[i], func(s *store.Shard, now unit.Millis, _ *model.Effects) { s.PastElements.Merge(now, byShard[i]) })
 		}
 	}
 }

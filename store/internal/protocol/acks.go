@@ -4,6 +4,7 @@ import (
 	"github.com/disqo/disqo/store/internal/jobstate"
 	"github.com/disqo/disqo/store/internal/queues"
 	"github.com/disqo/disqo/store/internal/table"
+	"github.com/disqo/disqo/store/internal/tombstone"
 	"github.com/disqo/disqo/store/jobid"
 	"github.com/disqo/disqo/store/model"
 	"github.com/disqo/disqo/store/nodeset"
@@ -146,7 +147,7 @@ func (s *Shard) collectInTurn(now unit.Millis, h jobid.Handle, fx *model.Effects
 		s.collect(now, h, fx)
 		return
 	}
-	if at := s.ackPace.turn(now); at > now {
+	if at := s.ackPace.Turn(now); at > now {
 		s.Queues.Reschedule(h, func() { s.Table.Copies(h).Schedule(at) })
 		return
 	}
@@ -186,7 +187,7 @@ func (s *Shard) onSetAck(now unit.Millis, from nodeset.Node, m *wire.SetAck, suc
 	}
 	if h == 0 {
 		if successor.IsZero() {
-			s.tombstones.add(tombstoneOf(&m.ID, ackedEarly, ackSeen))
+			s.tombstones.Add(tombstone.Of(&m.ID, tombstone.AckedEarly, tombstone.AckSeen))
 		}
 		if !s.Table.View().IsStopping() { // otherwise it may have handed the job to a node that the sender does not know yet
 			s.dropOrphanAck(&m.ID)

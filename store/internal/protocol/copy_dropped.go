@@ -4,6 +4,7 @@ import (
 	"github.com/disqo/disqo/store/internal/jobstate"
 	"github.com/disqo/disqo/store/internal/ownership"
 	"github.com/disqo/disqo/store/internal/table"
+	"github.com/disqo/disqo/store/internal/tombstone"
 	"github.com/disqo/disqo/store/model"
 	"github.com/disqo/disqo/store/nodeset"
 	"github.com/disqo/disqo/store/unit"
@@ -30,7 +31,7 @@ func (s *Shard) onDropped(now unit.Millis, from nodeset.Node, m *wire.Dropped, f
 	if !s.Table.InUse(h) {
 		return
 	}
-	if !m.Asked && s.onlyHolds(h) && s.tombstones.has(tombstoneOf(&m.ID, ackedEarly, ackSeen)) { // the sender has left the job, so it cannot repeat the SETACK
+	if !m.Asked && s.onlyHolds(h) && s.tombstones.Has(tombstone.Of(&m.ID, tombstone.AckedEarly, tombstone.AckSeen)) { // the sender has left the job, so it cannot repeat the SETACK
 		s.dropCopy(now, h, fx)
 		return
 	}

@@ -2,6 +2,7 @@ package protocol
 
 import (
 	"github.com/disqo/disqo/store/internal/jobstate"
+	"github.com/disqo/disqo/store/internal/tombstone"
 	"github.com/disqo/disqo/store/jobid"
 	"github.com/disqo/disqo/store/model"
 	"github.com/disqo/disqo/store/nodeset"
@@ -51,7 +52,7 @@ func (s *Shard) handOut(now unit.Millis, h jobid.Handle, fx *model.Effects) {
 // rememberEnd is called when this node forgets an acknowledged job. If it has once denied having a copy, it got the job in another way
 // since, and the first copy may yet arrive. The DROPPED behind that then removes it.
 func (s *Shard) rememberEnd(id *jobid.ID) {
-	if s.tombstones.has(tombstoneOf(id, deniedCopy, 0)) {
-		s.tombstones.add(tombstoneOf(id, ackedEarly, ackSeen))
+	if s.tombstones.Has(tombstone.Of(id, tombstone.DeniedCopy, 0)) {
+		s.tombstones.Add(tombstone.Of(id, tombstone.AckedEarly, tombstone.AckSeen))
 	}
 }

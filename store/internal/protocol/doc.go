@@ -21,7 +21,7 @@
 //	delivery.go                into the queue, and out to a consumer
 //	failures.go, failure_updates.go    back after a NACK or an expired lease, or dead
 //	failure_policy.go                  the node's defaults for a failure and for the end of the TTL
-//	acks.go, list_pops.go           all holders forget it; tombstones.go recognizes late messages about it
+//	acks.go, list_pops.go           all holders forget it; package tombstone recognizes late messages about it
 //	owner_questions.go, owner_location.go  the holders agree on its owner, which owner_announce.go tells them
 //	demand.go, owner_handover.go     it moves to a node with consumers
 //	demand_pull.go                    or to one whose consumer does not wait

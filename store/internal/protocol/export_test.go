@@ -10,28 +10,25 @@ import (
 // The tests are in package protocol_test, because their rig imports this package. They need these private names.
 
 const (
-	AckGrace         = ackGrace
-	AckSoon          = ackSoon
-	ArrivalTime      = arrivalTime
-	ClaimAgain       = claimAgain
-	CopiesFirst      = copiesFirst
-	CrashesAtOnce    = crashesAtOnce
-	DrainWait        = drainWait
-	ExpiredKept      = expiredKept
-	ExpiredLasts     = expiredLasts
-	ExpiryPause      = expiryPause
-	HandOverMax      = handOverMax
-	KeptForAbsent    = keptForAbsent
-	LocationStep     = locationStep
-	MaxQueueEntries  = maxQueueEntries
-	MaxSchedules     = maxSchedules
-	PaceBurst        = paceBurst
-	PaceStep         = paceStep
-	PassBytes        = passBytes
-	PastElementsLast = pastElementsLast
-	RelayFanout      = relayFanout
-	RepairMax        = repairMax
-	WatchRenew       = watchRenew
+	AckGrace        = ackGrace
+	AckSoon         = ackSoon
+	ArrivalTime     = arrivalTime
+	ClaimAgain      = claimAgain
+	CopiesFirst     = copiesFirst
+	CrashesAtOnce   = crashesAtOnce
+	DrainWait       = drainWait
+	ExpiredKept     = expiredKept
+	ExpiredLasts    = expiredLasts
+	ExpiryPause     = expiryPause
+	HandOverMax     = handOverMax
+	KeptForAbsent   = keptForAbsent
+	LocationStep    = locationStep
+	MaxQueueEntries = maxQueueEntries
+	MaxSchedules    = maxSchedules
+	PassBytes       = passBytes
+	RelayFanout     = relayFanout
+	RepairMax       = repairMax
+	WatchRenew      = watchRenew
 )
 
 var (
@@ -90,12 +87,11 @@ func (s *Shard) Sizes() Sizes {
 	return Sizes{len(s.adders), len(s.demand), len(s.fairness.requests), len(s.orphanAcks), s.purges.Len(), s.watches.Len()}
 }
 
-func (s *Shard) StaleCopies() any                   { return s.stale }
-func (s *Shard) Refusers() nodeset.Set              { return s.refusers }
-func (s *Shard) SetRefusers(nodes nodeset.Set)      { s.refusers = nodes }
-func (s *Shard) SetPassAt(at unit.Millis)           { s.Passing.resumeAt = at }
-func (s *Shard) SetDrainedAt(at unit.Millis)        { s.Leaving.drainedAt = at }
-func (s *Shard) ExpirePastElements(now unit.Millis) { s.pastElements.expire(now) }
+func (s *Shard) StaleCopies() any              { return s.stale }
+func (s *Shard) Refusers() nodeset.Set         { return s.refusers }
+func (s *Shard) SetRefusers(nodes nodeset.Set) { s.refusers = nodes }
+func (s *Shard) SetPassAt(at unit.Millis)      { s.Passing.resumeAt = at }
+func (s *Shard) SetDrainedAt(at unit.Millis)   { s.Leaving.drainedAt = at }
 
 // Faults has ways to damage a shard, by what Verify must then say. Each gets the id of a queued job without copies.
 var Faults = map[string]func(*Shard, jobid.ID){

@@ -68,9 +68,9 @@ func (s *Shard) informAgain(now unit.Millis, h jobid.Handle, nodes nodeset.Set) 
 	})
 }
 
-// informInTurn is informNext for a timer. A whole backlog may have died or come back at the same time; see pace.go.
+// informInTurn is informNext for a timer. A whole backlog may have died or come back at the same time; see package pace.
 func (s *Shard) informInTurn(now unit.Millis, h jobid.Handle, a *table.Attributes, fx *model.Effects) {
-	if at := s.updatePace.turn(now); at > now {
+	if at := s.updatePace.Turn(now); at > now {
 		s.Queues.Reschedule(h, func() { s.Table.ScheduleInforming(h, at) })
 		return
 	}

@@ -10,7 +10,7 @@ import (
 // were idle for longer than limit milliseconds.
 func (s *Shard) Sweep(now, limit unit.Millis, n int, fx *model.Effects) {
 	s.expireEntries(now)
-	s.pastElements.expire(now)
+	s.PastElements.Expire(now)
 	s.Queues.SweepQueues(now, limit, n, func(q *queues.Queue) {
 		s.sweepList(now, q, fx)
 		if q.Waiters() > 0 { // the need lasts, and the mark of a list may have expired

@@ -5,6 +5,7 @@ import (
 
 	"github.com/disqo/disqo/store/internal/jobstate"
 	"github.com/disqo/disqo/store/internal/table"
+	"github.com/disqo/disqo/store/internal/tombstone"
 	"github.com/disqo/disqo/store/jobid"
 	"github.com/disqo/disqo/store/model"
 	"github.com/disqo/disqo/store/unique"
@@ -87,8 +88,8 @@ func (s *Shard) ForceAck(now unit.Millis, id *jobid.ID, fx *model.Effects) {
 func (s *Shard) ForgetEnd(id *jobid.ID, fx *model.Effects) model.Presence {
 	s.Table.DeleteFinished(id, fx)
 	s.Table.FreeKey(id, fx)
-	s.tombstones.remove(tombstoneOf(id, ackedEarly, ackSeen))
-	s.tombstones.remove(tombstoneOf(id, ackedEarly, handoverRefused))
+	s.tombstones.Remove(tombstone.Of(id, tombstone.AckedEarly, tombstone.AckSeen))
+	s.tombstones.Remove(tombstone.Of(id, tombstone.AckedEarly, tombstone.HandoverRefused))
 	if list := s.expired.jobs[*id]; list != nil { // all its holders were told
 		for _, name := range s.expired.byName.Keys() {
 			if s.expired.byName.Find(name) == list {

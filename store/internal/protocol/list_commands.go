@@ -1,6 +1,7 @@
 package protocol
 
 import (
+	"github.com/disqo/disqo/store/internal/pace"
 	"github.com/disqo/disqo/store/internal/queues"
 	"github.com/disqo/disqo/store/jobid"
 	"github.com/disqo/disqo/store/model"
@@ -71,7 +72,7 @@ func (s *Shard) Remove(now unit.Millis, name []byte, side model.Side, at, total 
 
 // removeJob deletes one of total elements. If these are many, their holders are told at a limited pace.
 func (s *Shard) removeJob(now unit.Millis, q *queues.Queue, h jobid.Handle, total int, fx *model.Effects) {
-	if total > paceBurst {
+	if total > pace.Burst {
 		s.purgeJob(now, h, q, model.Purgeable, fx)
 		return
 	}

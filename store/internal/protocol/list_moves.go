@@ -4,6 +4,7 @@ import (
 	"github.com/disqo/disqo/store/internal/jobstate"
 	"github.com/disqo/disqo/store/internal/queues"
 	"github.com/disqo/disqo/store/internal/table"
+	"github.com/disqo/disqo/store/internal/tombstone"
 	"github.com/disqo/disqo/store/jobid"
 	"github.com/disqo/disqo/store/model"
 	"github.com/disqo/disqo/store/nodeset"
@@ -256,7 +257,7 @@ func (s *Shard) TellMoved(now unit.Millis, to *Shard, m *model.Moved, fx *model.
 // mayHaveLeft reports whether this node may have left a job to others since a time. Otherwise, a job that it does not know any
 // more is finished, or was moved on.
 func (s *Shard) mayHaveLeft(now unit.Millis, id *jobid.ID, since unit.Millis) bool {
-	return s.Leaving.hasDrainedSince(now, since) || s.tombstones.has(tombstoneOf(id, droppedCopy, 0))
+	return s.Leaving.hasDrainedSince(now, since) || s.tombstones.Has(tombstone.Of(id, tombstone.DroppedCopy, 0))
 }
 
 // sendMissed sends a whole copy to a node that knows neither id of a move. That node may still have an earlier id, which would

@@ -25,14 +25,13 @@ func (s *Shard) wasPushed(id *jobid.ID, earlier model.Attempt) (pushed, sure boo
 	if earlier.At == 0 {
 		return false, true
 	}
-	p := &s.pastElements
-	if taken, found := p.find(id.Rank()); found {
+	if taken, found := s.PastElements.Find(id.Rank()); found {
 		return true, taken
 	}
 	if s.orphanAcks[*id] != nil {
 		return true, true
 	}
-	return false, earlier.At > p.since && !id.AtMostOnce() // only the first leader would know an at-most-once element
+	return false, s.PastElements.Covers(earlier.At) && !id.AtMostOnce() // only the first leader would know an at-most-once element
 }
 
 // PushOnce pushes elements whose ids come from a seed, except those that an earlier attempt has added. It refuses as Push does. It
@@ -88,4 +87,21 @@ type twoAdders [2]model.Adder
 func (a twoAdders) Added(err error) {
 	a[0].Added(err)
 	a[1].Added(err)
+}
+
+// notePastElement is called before a node of a cluster drops a job, or tells the leader that it has ended.
+func (s *Shard) notePastElement(now unit.Millis, id *jobid.ID) {
+	if id.MayBeSeeded() {
+		s.PastElements.Add(now, id.Rank(), s.wasTaken(s.Table.Handle(id)))
+	}
+}
+
+// wasTaken reports whether an element was acknowledged or moved. One that was deleted may belong to a push that was refused.
+func (s *Shard) wasTaken(h jobid.Handle) bool {
+	j := s.Table.Slot(h)
+	if j.State() == jobstate.Acked && !s.Table.WasDeleted(h) {
+		return true
+	}
+	_, moved := s.Table.Successor(j.ID())
+	return moved
 }

@@ -5,6 +5,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/disqo/disqo/store/internal/pastelements"
 	"github.com/disqo/disqo/store/internal/protocol"
 	"github.com/disqo/disqo/store/internal/storetest"
 	"github.com/disqo/disqo/store/jobid"
@@ -52,8 +53,8 @@ func TestRepeatedPush(t *testing.T) {
 		}},
 		"finished long ago": {err: protocol.ErrInDoubt, between: func(n *storetest.Node, id jobid.ID) {
 			finish(n, id)
-			n.S.ExpirePastElements(n.Mesh.Now + protocol.PastElementsLast)
-			n.S.ExpirePastElements(n.Mesh.Now + 2*protocol.PastElementsLast)
+			n.S.PastElements.Expire(n.Mesh.Now + pastelements.GenerationLasts)
+			n.S.PastElements.Expire(n.Mesh.Now + 2*pastelements.GenerationLasts)
 		}},
 	} {
 		t.Run(name, func(t *testing.T) {

@@ -5,6 +5,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/disqo/disqo/store/internal/pace"
 	"github.com/disqo/disqo/store/internal/protocol"
 	"github.com/disqo/disqo/store/internal/storetest"
 	"github.com/disqo/disqo/store/model"
@@ -57,7 +58,7 @@ func TestPushWithoutCopies(t *testing.T) {
 // Deleting many jobs at once does not send all their messages at once.
 func TestMassDeletionIsPaced(t *testing.T) {
 	t.Parallel()
-	const jobs = protocol.PaceBurst + 5000
+	const jobs = pace.Burst + 5000
 	m := storetest.NewMesh(t, 2)
 	a := m.Nodes[0]
 	m.Partition([]int{0}, []int{1})
@@ -70,12 +71,12 @@ func TestMassDeletionIsPaced(t *testing.T) {
 	for range jobs {
 		a.S.Remove(m.Now, []byte("q"), model.Left, 0, jobs, &fx)
 	}
-	require.Len(t, fx.Outbox.Mail, protocol.PaceBurst)
-	sent := protocol.PaceBurst
+	require.Len(t, fx.Outbox.Mail, pace.Burst)
+	sent := pace.Burst
 	for now := m.Now; now < m.Now+500; now++ {
 		fx.Outbox.Reset()
 		a.S.Tick(now, jobs, &fx)
-		require.LessOrEqual(t, len(fx.Outbox.Mail), 1000/protocol.PaceStep)
+		require.LessOrEqual(t, len(fx.Outbox.Mail), 1000/pace.Step)
 		sent += len(fx.Outbox.Mail)
 	}
 	require.Equal(t, jobs, sent)

@@ -6,6 +6,7 @@ import (
 	"github.com/disqo/disqo/store/internal/jobstate"
 	"github.com/disqo/disqo/store/internal/ownership"
 	"github.com/disqo/disqo/store/internal/table"
+	"github.com/disqo/disqo/store/internal/tombstone"
 	"github.com/disqo/disqo/store/jobid"
 	"github.com/disqo/disqo/store/model"
 	"github.com/disqo/disqo/store/nodeset"
@@ -158,20 +159,14 @@ func (s *Shard) refuseHandover(now unit.Millis, from nodeset.Node, m *wire.YourJ
 // milliseconds. A job that is done by then costs no message.
 const introduceAfter = 100
 
-// The details of a tombstone whose cause is ackedEarly.
-const (
-	ackSeen = iota
-	handoverRefused
-)
-
 // refusesAfterAck reports whether the acknowledgement of a job has overtaken its handover. It does so only once: a sender that
 // gives the job again has not heard of that acknowledgement, and the job must not block its queue.
 func (s *Shard) refusesAfterAck(id *jobid.ID) bool {
-	refused := tombstoneOf(id, ackedEarly, handoverRefused)
-	if !s.tombstones.has(tombstoneOf(id, ackedEarly, ackSeen)) || s.tombstones.has(refused) {
+	refused := tombstone.Of(id, tombstone.AckedEarly, tombstone.HandoverRefused)
+	if !s.tombstones.Has(tombstone.Of(id, tombstone.AckedEarly, tombstone.AckSeen)) || s.tombstones.Has(refused) {
 		return false
 	}
-	s.tombstones.add(refused)
+	s.tombstones.Add(refused)
 	return true
 }
 
@@ -201,7 +196,7 @@ func (s *Shard) takeJob(now unit.Millis, from nodeset.Node, m *wire.YourJob, fx 
 		if acked, err := s.ackedBefore(now, from, &m.Copy, fx); acked {
 			return err
 		}
-		overtaken := !listed && s.tombstones.has(tombstoneOf(&m.ID, takenOver, uint8(m.Number))) // the leader would get the job from the other holder too
+		overtaken := !listed && s.tombstones.Has(tombstone.Of(&m.ID, tombstone.TakenOver, uint8(m.Number))) // the leader would get the job from the other holder too
 		if overtaken || s.refusesAfterAck(&m.ID) {
 			return errNotNeeded
 		}

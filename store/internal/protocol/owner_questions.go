@@ -3,6 +3,7 @@ package protocol
 import (
 	"github.com/disqo/disqo/store/internal/jobstate"
 	"github.com/disqo/disqo/store/internal/ownership"
+	"github.com/disqo/disqo/store/internal/tombstone"
 	"github.com/disqo/disqo/store/jobid"
 	"github.com/disqo/disqo/store/model"
 	"github.com/disqo/disqo/store/nodeset"
@@ -46,7 +47,7 @@ func (s *Shard) onWillQueue(now unit.Millis, from nodeset.Node, m *wire.WillQueu
 	h := s.Table.Handle(&m.ID)
 	if h == 0 {
 		if m.Takeover { // silence lets the sender queue the job, so a handover that is still on its way must fail
-			s.tombstones.add(tombstoneOf(&m.ID, takenOver, uint8(m.Number)))
+			s.tombstones.Add(tombstone.Of(&m.ID, tombstone.TakenOver, uint8(m.Number)))
 		}
 		if m.AOFComplete && s.Table.View().Complete {
 			s.sendAfterAOF(nodeset.Of(from), &wire.Dropped{ID: m.ID, Asked: true}, fx)

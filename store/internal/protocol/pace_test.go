@@ -5,7 +5,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/disqo/disqo/store/internal/protocol"
+	"github.com/disqo/disqo/store/internal/pace"
 	"github.com/disqo/disqo/store/internal/storetest"
 	"github.com/disqo/disqo/store/model"
 	"github.com/disqo/disqo/store/unit"
@@ -14,7 +14,7 @@ import (
 
 func TestUpdatesOfABacklogThatDiesArePaced(t *testing.T) {
 	t.Parallel()
-	const jobs = protocol.PaceBurst + 1000
+	const jobs = pace.Burst + 1000
 	m := storetest.NewMesh(t, 2)
 	a := m.Nodes[0]
 	a.SetRules(&model.Rules{KeepsExpired: true})
@@ -37,6 +37,6 @@ func TestUpdatesOfABacklogThatDiesArePaced(t *testing.T) {
 		return n
 	}
 	require.Zero(t, updatesAfter(1000))
-	require.Equal(t, protocol.PaceBurst, updatesAfter(6000))
-	require.Equal(t, jobs-protocol.PaceBurst, updatesAfter(6100))
+	require.Equal(t, pace.Burst, updatesAfter(6000))
+	require.Equal(t, jobs-pace.Burst, updatesAfter(6100))
 }

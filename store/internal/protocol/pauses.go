@@ -169,7 +169,7 @@ func (s *Shard) endPauseWaits(now unit.Millis, q *queues.Queue) {
 		j := s.Table.Slot(h)
 		s.Queues.Reschedule(h, func() {
 			if j.IsActive() && s.Table.WaitsForPause(h, j) && !s.Table.Others(h).Empty() {
-				j.Retime(s.resumePace.turn(now) + ownership.AskOwnerBefore + ownership.MaxJitter + s.Table.Jitter())
+				j.Retime(s.resumePace.Turn(now) + ownership.AskOwnerBefore + ownership.MaxJitter + s.Table.Jitter())
 			}
 			s.Table.EndSuspension(h, j)
 		})

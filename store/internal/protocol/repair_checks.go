@@ -3,6 +3,7 @@ package protocol
 import (
 	"github.com/disqo/disqo/store/internal/jobstate"
 	"github.com/disqo/disqo/store/internal/table"
+	"github.com/disqo/disqo/store/internal/tombstone"
 	"github.com/disqo/disqo/store/jobid"
 	"github.com/disqo/disqo/store/model"
 	"github.com/disqo/disqo/store/nodeset"
@@ -108,7 +109,7 @@ func (s *Shard) sendCheckAfterAOF(h jobid.Handle, to nodeset.Set, fx *model.Effe
 // Invariant: silence means yes. A node without the job always answers.
 func (s *Shard) onCheckCopy(now unit.Millis, from nodeset.Node, id *jobid.ID, fx *model.Effects) {
 	if s.Table.Handle(id) == 0 {
-		s.tombstones.add(tombstoneOf(id, deniedCopy, 0))
+		s.tombstones.Add(tombstone.Of(id, tombstone.DeniedCopy, 0))
 		s.sendAfterAOF(nodeset.Of(from), &wire.Dropped{ID: *id, Asked: true, AOFIncomplete: !s.Table.View().Complete}, fx)
 		return
 	}

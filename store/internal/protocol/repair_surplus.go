@@ -3,6 +3,7 @@ package protocol
 import (
 	"github.com/disqo/disqo/store/internal/jobstate"
 	"github.com/disqo/disqo/store/internal/table"
+	"github.com/disqo/disqo/store/internal/tombstone"
 	"github.com/disqo/disqo/store/jobid"
 	"github.com/disqo/disqo/store/model"
 	"github.com/disqo/disqo/store/nodeset"
@@ -60,6 +61,6 @@ func (s *Shard) onlyHolds(h jobid.Handle) bool {
 // dropCopy forgets a job that other nodes hold, and tells them.
 func (s *Shard) dropCopy(now unit.Millis, h jobid.Handle, fx *model.Effects) {
 	s.sendAfterAOF(s.Table.Others(h), &wire.Dropped{ID: *s.Table.Slot(h).ID(), Holders: s.Table.Others(h)}, fx)
-	s.tombstones.add(tombstoneOf(s.Table.Slot(h).ID(), droppedCopy, 0))
+	s.tombstones.Add(tombstone.Of(s.Table.Slot(h).ID(), tombstone.DroppedCopy, 0))
 	s.drop(now, h, fx)
 }

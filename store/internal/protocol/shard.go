@@ -3,8 +3,11 @@ package protocol
 import (
 	"github.com/disqo/disqo/store/internal/jobstate"
 	"github.com/disqo/disqo/store/internal/ownership"
+	"github.com/disqo/disqo/store/internal/pace"
+	"github.com/disqo/disqo/store/internal/pastelements"
 	"github.com/disqo/disqo/store/internal/queues"
 	"github.com/disqo/disqo/store/internal/table"
+	"github.com/disqo/disqo/store/internal/tombstone"
 	"github.com/disqo/disqo/store/jobid"
 	"github.com/disqo/disqo/store/model"
 	"github.com/disqo/disqo/store/named"
@@ -32,6 +35,10 @@ type Shard struct {
 	Passing   Passing   // brings later ones there
 	Leaving   Leaving   // gives the jobs away before this node goes
 
+	// PastElements has the elements of forwarded pushes that have ended. A new leader may never have held them, so it gathers those of its
+	// followers, after Gathering.Offer has added the ones that are not dropped yet.
+	PastElements pastelements.Set
+
 	adders        map[jobid.Handle]model.Adder            // producers that wait for copies, by job
 	awaitedBy     map[jobid.ID][]*replacement.Replacement // additions of replacements that lack copies
 	copiesMissing bool                                    // some jobs have too few copies, and no node could take one; see Resume
@@ -50,12 +57,11 @@ type Shard struct {
 	bodyReserve   bodyReserve
 	audited       model.Cursor // how far Audit is
 	recentEnds    unique.RecentEnds
-	pastElements  pastElements
 	expired       expiredLists
-	ackPace       pace     // of the acknowledgements that no consumer has sent just now
-	updatePace    pace     // of the UPDATEs that timers send
-	resumePace    pace     // of the questions about jobs whose pause has ended
-	resuming      []string // queues whose pause has ended, with jobs that still wait for that
+	ackPace       pace.Pace // of the acknowledgements that no consumer has sent just now
+	updatePace    pace.Pace // of the UPDATEs that timers send
+	resumePace    pace.Pace // of the questions about jobs whose pause has ended
+	resuming      []string  // queues whose pause has ended, with jobs that still wait for that
 	watches       watches
 	idWatcher     model.IDWatcher // nil until the first export
 	lastReplaced  jobid.ID        // the latest job that the idWatcher knows a successor of
@@ -64,7 +70,7 @@ type Shard struct {
 	recentPurges  []recentPurge        // the latest last
 	catchUp       catchUp
 	expiry        entryExpiry
-	tombstones    tombstones
+	tombstones    tombstone.Set
 }
 
 func (s *Shard) init(now unit.Millis) {
@@ -77,7 +83,7 @@ func (s *Shard) init(now unit.Millis) {
 	s.Claims = newClaims(s)
 	s.fairness = fairness{}
 	s.stale = staleCopies{}
-	s.pastElements = pastElements{turnedAt: now, since: now}
+	s.PastElements = pastelements.New(now)
 	s.Passing.clear()
 	s.awaitedBy = nil
 	s.notices = notices{}
@@ -103,7 +109,7 @@ func (s *Shard) drop(now unit.Millis, h jobid.Handle, fx *model.Effects) {
 		}
 	}
 	s.noteForgotten(now, j.ID())
-	if s.tombstones.hasAny(deniedCopy) && j.State() == jobstate.Acked {
+	if s.tombstones.HasAny(tombstone.DeniedCopy) && j.State() == jobstate.Acked {
 		s.rememberEnd(j.ID())
 	}
 	if s.idWatcher != nil {
