@@ -28,7 +28,7 @@ func (cs *Calls) AskForDetails(number uint64, to nodeset.Node, ids ...jobid.ID) 
 // Describe returns what this node knows about a job.
 func (cs *Calls) Describe(id *jobid.ID) (d wire.Detail) {
 	cs.shards.ByHash(id.Hash()).Read(func(s *store.Shard) {
-		d.Queue, d.Known = s.QueueOf(id)
+		d.Queue, d.Known = s.Queues.QueueOf(id)
 		j, seen, ok := s.Queues.Replica(id)
 		if !ok {
 			return

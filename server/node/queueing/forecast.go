@@ -9,13 +9,13 @@ import (
 // CheckAddition returns why a queue would refuse a job after the earlier commands of a transaction. It sets Unheld in the spec.
 func (qs *Queues) CheckAddition(spec *model.Spec, after *model.Outlook) (refused error) {
 	spec.Unheld = qs.unheld(spec.Queue)
-	qs.shards.ApplyUnlogged(qs.shards.ByQueue(spec.Queue), func(s *store.Shard, _ unit.Millis, _ *model.Effects) { refused = s.CheckAddition(spec, after) })
+	qs.shards.ApplyUnlogged(qs.shards.ByQueue(spec.Queue), func(s *store.Shard, _ unit.Millis, _ *model.Effects) { refused = s.Queues.CheckAddition(spec, after) })
 	return refused
 }
 
 // CheckInsert returns an error if a list takes no element between others.
 func (qs *Queues) CheckInsert(name []byte) (refused error) {
-	qs.shards.ApplyUnlogged(qs.shards.ByQueue(name), func(s *store.Shard, _ unit.Millis, _ *model.Effects) { refused = s.CheckInsert(name) })
+	qs.shards.ApplyUnlogged(qs.shards.ByQueue(name), func(s *store.Shard, _ unit.Millis, _ *model.Effects) { refused = s.Queues.CheckInsert(name) })
 	return refused
 }
 
@@ -26,6 +26,6 @@ func (qs *Queues) CheckCopies(name []byte, replaces bool) error {
 
 // BlocksPop reports whether a pause, a limit or ORDERED keeps a pop from the jobs of a queue.
 func (qs *Queues) BlocksPop(name []byte, side model.Side) (blocks bool) {
-	qs.shards.ApplyUnlogged(qs.shards.ByQueue(name), func(s *store.Shard, now unit.Millis, _ *model.Effects) { blocks = s.BlocksPop(now, name, side) })
+	qs.shards.ApplyUnlogged(qs.shards.ByQueue(name), func(s *store.Shard, now unit.Millis, _ *model.Effects) { blocks = s.Queues.BlocksPop(now, name, side) })
 	return blocks
 }

@@ -19,7 +19,7 @@ func (qs *Queues) shardOf(n jobid.Number) *shards.Shard {
 	low, high := n.Hashes()
 	for _, sh := range qs.shards.All()[low>>qs.shards.HashShift : high>>qs.shards.HashShift] {
 		found := false
-		sh.Read(func(s *store.Shard) { found = s.Status(0, n).Job != nil })
+		sh.Read(func(s *store.Shard) { found = s.Queues.Status(0, n).Job != nil })
 		if found {
 			return sh
 		}
@@ -30,7 +30,7 @@ func (qs *Queues) shardOf(n jobid.Number) *shards.Shard {
 // Look calls look with the job that has a number, if there is one, under the lock of its shard.
 func (qs *Queues) Look(n jobid.Number, look func(model.Status)) {
 	qs.shards.ReadSettled(qs.shardOf(n), func(s *store.Shard) {
-		if st := s.Status(qs.clock.Now(), n); st.Job != nil {
+		if st := s.Queues.Status(qs.clock.Now(), n); st.Job != nil {
 			look(st)
 		}
 	})
@@ -48,14 +48,14 @@ type Decision struct {
 func (qs *Queues) ChangeIf(n jobid.Number, logged *shards.AOFPos, decide func(model.Status) (Decision, bool)) (changed bool, err error) {
 	var refused error
 	err = qs.shards.Apply(qs.shardOf(n), shards.ForJobs(2), logged, func(s *store.Shard, now unit.Millis, fx *model.Effects) {
-		st := s.Status(now, n)
+		st := s.Queues.Status(now, n)
 		if st.Job == nil {
 			return
 		}
 		d, ok := decide(st)
 		target := wire.Target{ID: st.ID, Token: st.Token}
 		if d.OutlastsDelay {
-			d.TTL = s.TTLToRun(now, &target.ID, d.Delay)
+			d.TTL = s.Queues.TTLToRun(now, &target.ID, d.Delay)
 		}
 		if ok && d.SetsPriority && d.Priority != st.Priority() {
 			_, refused = runHere(s, now, wire.Command{Op: wire.OpPromote, Priority: d.Priority}, target, fx)

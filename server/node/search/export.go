@@ -112,7 +112,7 @@ func (e *Export) appendHeld(found []Entry, from, to uint64, wanted func(queue st
 	for _, sh := range e.searcher.shards.All()[first:last] {
 		sh.Read(func(s *store.Shard) {
 			before := len(found)
-			s.Holdings(model.Sums{Low: uint32(from), High: uint32(to - 1)}, func(queue string, h model.Holding) {
+			s.Queues.Holdings(model.Sums{Low: uint32(from), High: uint32(to - 1)}, func(queue string, h model.Holding) {
 				if at := PositionOf(&h.ID); at >= from && at < to && wanted(queue) {
 					found = append(found, Entry{
 						Position: at, ID: h.ID, Revision: h.Revision, Generation: h.Generation, Size: h.Size + lineOverhead, Claim: claimOf(&h),
@@ -146,7 +146,7 @@ func (e *Export) Fetch(now unit.Millis, ids []jobid.ID, yield func(model.Exporte
 		sh.Read(func(s *store.Shard) {
 			for bytes := 0; len(ids) > 0 && bytes < fetchBytes && all.ByHash(ids[0].Hash()) == sh; ids = ids[1:] {
 				bytes += fetchBytes / indexBatch
-				if job, ok := s.Export(now, &ids[0]); ok {
+				if job, ok := s.Queues.Export(now, &ids[0]); ok {
 					bytes += len(job.Body)
 					yield(job)
 				} else {
@@ -166,7 +166,7 @@ func (e *Export) fetchSuccessor(now unit.Millis, origin jobid.ID, yield func(mod
 		sh.Read(func(s *store.Shard) {
 			id = e.presentID(origin)
 			movedOn = all.ByHash(id.Hash()) != sh
-			if job, ok := s.Export(now, &id); ok {
+			if job, ok := s.Queues.Export(now, &id); ok {
 				found = true
 				yield(job)
 			}

@@ -137,7 +137,7 @@ func (ss *Shards) ExpiresAt(name []byte) (at unit.Millis) {
 
 // QueueOf returns the queue of a job that this node knows.
 func (ss *Shards) QueueOf(id *jobid.ID) (queue string, ok bool) {
-	ss.ByHash(id.Hash()).Read(func(s *store.Shard) { queue, ok = s.QueueOf(id) })
+	ss.ByHash(id.Hash()).Read(func(s *store.Shard) { queue, ok = s.Queues.QueueOf(id) })
 	return queue, ok
 }
 
@@ -183,5 +183,5 @@ func (ss *Shards) IsSortedSet(name []byte) (is bool) {
 // KeepsAsDead reports whether a job will be kept as a dead one when its TTL ends. It must be called in the callback that was given the
 // view of the job, where the shard's lock is held.
 func (ss *Shards) KeepsAsDead(j *model.Job) bool {
-	return ss.ByHash(j.ID.Hash()).store.KeepsAsDead(&j.ID)
+	return ss.ByHash(j.ID.Hash()).store.Queues.KeepsAsDead(&j.ID)
 }

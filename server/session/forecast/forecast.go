@@ -153,7 +153,7 @@ func (f *Forecast) EndJob(id jobid.ID, token int64) {
 	var known, ends, queued bool
 	f.Node.Shards.ByHash(id.Hash()).Read(func(s *store.Shard) {
 		var j *model.Job
-		if j, known = s.WouldEnd(&id, token); j != nil {
+		if j, known = s.Queues.WouldEnd(&id, token); j != nil {
 			name = j.Queue
 			e = elementOf(j)
 			ends = true

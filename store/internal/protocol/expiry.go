@@ -22,7 +22,7 @@ const expiredKept = model.ExpiredKept
 func (s *Shard) expire(now unit.Millis, h jobid.Handle, fx *model.Effects) {
 	j := s.Table.Slot(h)
 	unfinished := j.State() != jobstate.Acked && j.State() != jobstate.WaitRepl && !j.IsSpent()
-	keeps := s.keepsExpired(h, j, s.Queues.JobQueue(j).Rules())
+	keeps := s.Queues.KeepsExpired(h, j, s.Queues.JobQueue(j).Rules())
 	mayOutlast := j.State() == jobstate.Acked && !s.Table.Copies(h).Waits(table.WaitsBeyondTTL)
 	switch {
 	case mayOutlast && keeps: // a holder that is away would keep the job
@@ -146,5 +146,5 @@ func (s *Shard) outlivesDowntime(now unit.Millis, h jobid.Handle, j *table.Slot,
 	if droppedElsewhere {
 		return false
 	}
-	return s.keepsExpired(h, j, s.Queues.RulesFor([]byte(s.Queues.JobQueue(j).Name())))
+	return s.Queues.KeepsExpired(h, j, s.Queues.RulesFor([]byte(s.Queues.JobQueue(j).Name())))
 }

@@ -291,7 +291,7 @@ func (s *Shard) adoptGeneration(now unit.Millis, h jobid.Handle, from nodeset.No
 // other holders have extended its TTL for ONEXPIRE dead. With a shorter one here, this node would make it die again.
 func (s *Shard) catchUpOnExpiry(now unit.Millis, h jobid.Handle, fx *model.Effects) {
 	j := s.Table.Slot(h)
-	if s.Table.IsRejoining(now) && j.Expires() <= now+ownership.RejoinTime && s.keepsExpired(h, j, s.Queues.JobQueue(j).Rules()) {
+	if s.Table.IsRejoining(now) && j.Expires() <= now+ownership.RejoinTime && s.Queues.KeepsExpired(h, j, s.Queues.JobQueue(j).Rules()) {
 		s.extendTTL(h, now+expiredKept, fx)
 	}
 }

@@ -58,7 +58,7 @@ func (s *Shard) nack(now unit.Millis, h jobid.Handle, how *Refusal, fx *model.Ef
 		return true
 	}
 	if failed {
-		s.applyDefaultBackoff(h, j)
+		s.Queues.ApplyDefaultBackoff(h, j)
 	}
 	a := s.Table.Attributes(h)
 	if needsAttributes {
@@ -142,7 +142,7 @@ func (s *Shard) timeIsUp(now unit.Millis, h jobid.Handle, j *table.Slot, fx *mod
 	if s.deleteIfDisplaced(now, h, fx) {
 		return
 	}
-	a := s.attributesWhenDue(h, j)
+	a := s.Queues.AttributesWhenDue(h, j)
 	if a.Uncounted() {
 		s.Table.AddToHistory(now, h, fx, table.CountTimeout)
 	}

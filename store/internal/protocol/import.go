@@ -255,7 +255,7 @@ func (s *Shard) restoreSlot(now unit.Millis, h jobid.Handle, spec *model.Spec, f
 		}
 		s.Table.SetFailure(h, *r.Failure)
 	}
-	if table.IsDead(generationOf(spec.Attributes)) && s.keepsExpired(h, j, q.Rules()) {
+	if table.IsDead(generationOf(spec.Attributes)) && s.Queues.KeepsExpired(h, j, q.Rules()) {
 		restoreRetention(now, j, spec)
 	}
 }

@@ -120,7 +120,7 @@ func (s *Shard) SetPause(now unit.Millis, name []byte, p model.Pause, bcast bool
 // fallDueInPause handles a job whose wait ends while the input of its queue is paused. If a lease has ended, the try counts now,
 // because any holder may be the one that queues the job after the pause.
 func (s *Shard) fallDueInPause(now unit.Millis, h jobid.Handle, j *table.Slot, fx *model.Effects) {
-	a := s.attributesWhenDue(h, j)
+	a := s.Queues.AttributesWhenDue(h, j)
 	if !a.Uncounted() {
 		s.waitForPause(now, h, j, fx)
 		return

@@ -4,43 +4,12 @@ import (
 	"github.com/disqo/disqo/store/internal/jobstate"
 	"github.com/disqo/disqo/store/internal/ownership"
 	"github.com/disqo/disqo/store/jobid"
-	"github.com/disqo/disqo/store/jobkind"
 	"github.com/disqo/disqo/store/model"
 	"github.com/disqo/disqo/store/unit"
 	"github.com/disqo/disqo/store/wire"
 )
 
 // These methods serve clients that name jobs by their numbers. They run at the leader, which holds all tracked jobs.
-
-// Status looks for the job with a number.
-func (s *Shard) Status(now unit.Millis, n jobid.Number) (st model.Status) {
-	h := s.Table.FindNumber(n)
-	if h == 0 || s.Queues.IsDetached(h) {
-		return st
-	}
-	st = model.Status{Job: s.Table.JobView(h), Phase: s.Queues.PhaseOf(h), History: s.Table.HistoryOf(h)}
-	st.Token = s.Table.TokenOf(st.ID)
-	st.Age = max(0, s.Table.ToClusterTime(now)-s.Table.Added(h).Millis())
-	if st.Phase == model.Active || st.Phase == model.Delayed {
-		st.Left = max(0, s.Queues.DueTime(h)-now)
-	}
-	return st
-}
-
-// TTLToRun returns the TTL for a NACK that must leave a job time to run after its delay, or 0 if it has that time anyway. All are in
-// seconds, and delay is as in Refusal. The job must exist.
-func (s *Shard) TTLToRun(now unit.Millis, id *jobid.ID, delay int64) uint32 {
-	h := s.Table.Handle(id)
-	j := s.Table.Slot(h)
-	if a := s.Table.Attributes(h); delay < 0 && a != nil {
-		delay = a.BackoffSeconds(a.Tries()+1) * 11 / 10 // with the most jitter
-	}
-	renewsItself := s.Table.KindOf(h, j) == jobkind.Tube // see leaveTimeToRun
-	if delay <= 0 || renewsItself || now+unit.Millis(delay*1000)+j.RetryMillis() <= j.Expires() {
-		return 0
-	}
-	return uint32(min(delay+int64(j.TTLAfterKick()/1000), model.Forever))
-}
 
 // Lease delivers a certain job that is queued, delayed or dead, even during a pause. It returns nil if there is no such job, or the limits
 // of its queue do not let it go next.

@@ -1,4 +1,4 @@
-package protocol
+package queues
 
 import (
 	"github.com/disqo/disqo/store/internal/jobstate"
@@ -11,24 +11,24 @@ import (
 // The node's model.Policy is read only when a job fails or expires, so other jobs pay nothing for it. What it does to a job is stored
 // and sent like the result of BACKOFF or ONEXPIRE dead, which older versions understand too.
 
-func (s *Shard) policy() model.Policy {
-	if s.Table.Limits().Policy == nil {
+func (s *Registry) policy() model.Policy {
+	if s.table.Limits().Policy == nil {
 		return model.Policy{}
 	}
-	return s.Table.Limits().Policy()
+	return s.table.Limits().Policy()
 }
 
 // followsPolicy reports whether a job is from ADDJOB, and no framework manages its retries and expiry.
-func (s *Shard) followsPolicy(h jobid.Handle, j *table.Slot) bool {
-	if !s.Table.KindOf(h, j).IsPlain() {
+func (s *Registry) followsPolicy(h jobid.Handle, j *table.Slot) bool {
+	if !s.table.KindOf(h, j).IsPlain() {
 		return false
 	}
 	// An acknowledged job may have lost its body, and it is safe to keep an acknowledgement for longer.
-	return j.State() == jobstate.Acked || !jobkind.OfFramework(s.Queues.JobQueue(j).Name(), s.Table.BodyOf(j))
+	return j.State() == jobstate.Acked || !jobkind.OfFramework(s.JobQueue(j).Name(), s.table.BodyOf(j))
 }
 
-// keepsExpired reports whether a job becomes a dead one when its TTL ends. r has the rules of its queue, or is nil.
-func (s *Shard) keepsExpired(h jobid.Handle, j *table.Slot, r *model.Rules) bool {
+// KeepsExpired reports whether a job becomes a dead one when its TTL ends. r has the rules of its queue, or is nil.
+func (s *Registry) KeepsExpired(h jobid.Handle, j *table.Slot, r *model.Rules) bool {
 	if r != nil && (r.KeepsExpired || r.DropsExpired) {
 		return r.KeepsExpired
 	}
@@ -36,32 +36,32 @@ func (s *Shard) keepsExpired(h jobid.Handle, j *table.Slot, r *model.Rules) bool
 }
 
 // KeepsAsDead reports whether ONEXPIRE dead will apply to a job when its TTL ends, if its state and the settings stay as they are.
-func (s *Shard) KeepsAsDead(id *jobid.ID) bool {
-	if !s.Table.Lives(id) {
+func (s *Registry) KeepsAsDead(id *jobid.ID) bool {
+	if !s.table.Lives(id) {
 		return false
 	}
-	h := s.Table.Handle(id)
-	j := s.Table.Slot(h)
-	return !j.IsSpent() && s.keepsExpired(h, j, s.Queues.JobQueue(j).Rules())
+	h := s.table.Handle(id)
+	j := s.table.Slot(h)
+	return !j.IsSpent() && s.KeepsExpired(h, j, s.JobQueue(j).Rules())
 }
 
-// applyDefaultBackoff gives the policy's back-off to a failing job that has none. Call it before the failure is counted.
-func (s *Shard) applyDefaultBackoff(h jobid.Handle, j *table.Slot) {
+// ApplyDefaultBackoff gives the policy's back-off to a failing job that has none. Call it before the failure is counted.
+func (s *Registry) ApplyDefaultBackoff(h jobid.Handle, j *table.Slot) {
 	p := s.policy()
-	a := s.Table.Attributes(h)
+	a := s.table.Attributes(h)
 	if p.BackoffFirst == 0 || j.Retry() == 0 || a.HasBackoff() {
 		return
 	}
-	if reservedFromTube := s.Table.HistoryOf(h).Consumer != 0; reservedFromTube || !s.followsPolicy(h, j) {
+	if reservedFromTube := s.table.HistoryOf(h).Consumer != 0; reservedFromTube || !s.followsPolicy(h, j) {
 		return
 	}
-	if r := s.Queues.JobQueue(j).Rules(); r != nil && r.Defaults.BackoffFirst > 0 { // the job is older than that QSET
+	if r := s.JobQueue(j).Rules(); r != nil && r.Defaults.BackoffFirst > 0 { // the job is older than that QSET
 		p.BackoffFirst = r.Defaults.BackoffFirst
 		p.BackoffMax = r.Defaults.BackoffMax
 	}
 	if a == nil {
 		uncounted := s.hasUncountedDelivery(h, j)
-		a = s.Table.AddAttributes(h)
+		a = s.table.AddAttributes(h)
 		a.RaiseTries(j.Counts().Nacks) // of the earlier failures, only these are known
 		if uncounted {
 			a.BeginTry()
@@ -71,19 +71,19 @@ func (s *Shard) applyDefaultBackoff(h jobid.Handle, j *table.Slot) {
 }
 
 // hasUncountedDelivery is Attributes.Uncounted for any job. Without attributes, each known lease is such a delivery.
-func (s *Shard) hasUncountedDelivery(h jobid.Handle, j *table.Slot) bool {
-	if a := s.Table.Attributes(h); a != nil {
+func (s *Registry) hasUncountedDelivery(h jobid.Handle, j *table.Slot) bool {
+	if a := s.table.Attributes(h); a != nil {
 		return a.Uncounted()
 	}
-	c := s.Table.Copies(h)
+	c := s.table.Copies(h)
 	leasedElsewhere := j.State() == jobstate.CopyLeased && c != nil && !c.IsUndelivered()
 	return j.State() == jobstate.Leased || leasedElsewhere
 }
 
-// attributesWhenDue returns the attributes of a job whose wait has ended, or nil. If that was a lease, they have the default back-off.
-func (s *Shard) attributesWhenDue(h jobid.Handle, j *table.Slot) *table.Attributes {
+// AttributesWhenDue returns the attributes of a job whose wait has ended, or nil. If that was a lease, they have the default back-off.
+func (s *Registry) AttributesWhenDue(h jobid.Handle, j *table.Slot) *table.Attributes {
 	if s.hasUncountedDelivery(h, j) {
-		s.applyDefaultBackoff(h, j)
+		s.ApplyDefaultBackoff(h, j)
 	}
-	return s.Table.Attributes(h)
+	return s.table.Attributes(h)
 }
