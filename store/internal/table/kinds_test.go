@@ -1,4 +1,4 @@
-package protocol_test
+package table_test
 
 import (
 	"testing"
