@@ -17,7 +17,8 @@
 //	DESIGN.md                      the states of a job, memory, the AOF
 //	model                          Spec, Job, View and Effects
 //	internal/protocol/commands.go  Add, Fetch, Ack, Nack and the other commands
-//	internal/table/transitions.go  the states of a job, and every way between them
+//	internal/table/transitions.go  every way between the states of a job
+//	internal/ownership             which node owns a job
 //	PROTOCOL.md                    the rules between nodes, and which files apply them
 //
 // A new operation needs a method in the lowest layer that can do it. A new queue setting needs a field in

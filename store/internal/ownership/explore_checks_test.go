@@ -19,7 +19,11 @@ const (
 	depthMax = 400
 )
 
-// check returns what is wrong with a state.
+// check returns what is wrong with a state:
+//
+//   - Two consumers could have the job at once, although no announcement or question was lost. So a kill alone is no excuse.
+//   - The fault is over and all messages have arrived, but two nodes have the job queued.
+//   - The job has had no owner for longer than a takeover takes, or the nodes have nothing left to do and none has it.
 func (w *world) check() error {
 	inQueues := 0
 	for i := range w.nodes {

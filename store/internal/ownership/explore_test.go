@@ -15,7 +15,13 @@ import (
 	"github.com/disqo/disqo/store/unit"
 )
 
-// The exploration tries everything that can happen to one job on three nodes, and checks each state. doc.go has its bounds.
+// An exploration tries everything that can happen to one job on three nodes, and checks each state (explore_checks_test.go). It begins
+// at an opening, and ends when the nodes have nothing left to do. Besides its bounds, it assumes:
+//
+//   - The job is at-least-once, and all three nodes hold it. Its queue has no pause, no limits and no leader.
+//   - A link keeps the order of its messages, and delivers each within a tick.
+//   - A killed node loses nothing that it has logged, and the others notice its end within verdictWithin.
+//   - The nodes of a cut notice it at the same time, or never.
 
 // opening is a state from which an exploration begins. Its script brings the job there.
 type opening struct {

@@ -6,7 +6,14 @@ import (
 )
 
 // Phase says how far this node is with asking the other holders, before it queues or adopts a job. The methods in this file are the
-// only way between the phases. doc.go has the picture.
+// only way between the phases. There are three ways to become the owner by silence:
+//
+//	the retry clock ends      Waiting -> AskedOwner    -> AskedAll     -> queued here
+//	ownerless and due         Waiting -> InLine        -> AskedAll     -> queued here
+//	ownerless, but not due    Waiting -> InLineToAdopt -> AskedToAdopt -> owned here, in the same state
+//
+// The loser of a tie goes to Yielding, and from there to AskedAll. An announcement that this node believes leads back to Waiting from any
+// phase. An owner keeps the phase in which it got the job, until a lease begins.
 type Phase uint8
 
 // The phases.

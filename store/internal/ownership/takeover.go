@@ -22,7 +22,7 @@ import (
 //	         QUEUED  ------------------------->  follows B, and leaves the line
 //
 // C gets its turn if B makes no progress for a second, or at once if it takes itself for the first successor. Then both may ask at the same
-// time. The loser of the tie yields (yieldTo), and the winner repeats its question in case the loser has ignored it (goBefore). If both
+// time. The loser of the tie yields (yieldTo), and the winner repeats its question in case the loser has missed it (goBefore). If both
 // queue the job all the same, because they cannot hear each other, one gives way when they can (resolveConflict).
 
 // OnOwnerless is called when the job may be at no node.

@@ -11,7 +11,7 @@ import (
 )
 
 // A node that is leaving or short of memory keeps no copy of a new job. When enough other nodes hold the job, it tells one of them to queue
-// it (enqueue.go), and forgets it.
+// it (owner_enqueue.go), and forgets it.
 //
 // From then on it does not hear of the acknowledgement, so it cannot pass that on to a node whose copy is still on its way. Therefore it
 // first waits for such copies. One that takes more than 1.5 s, or than the timeout of the ADDJOB, may bring a finished job back.

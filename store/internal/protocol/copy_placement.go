@@ -93,7 +93,7 @@ func (s *Shard) pickMore(now unit.Millis, h jobid.Handle, asked nodeset.Set, res
 	return s.pickCopies(now, s.tooFull(c), 1, have, s.Table.View().Reachable.Minus(able))
 }
 
-// chooseByID returns the node that wins the draw for a job against some others, so that all holders choose the same one. among must
+// chooseByID returns the node that wins the tie for a job against some others, so that all holders choose the same one. among must
 // not be empty.
 func (s *Shard) chooseByID(id *jobid.ID, among nodeset.Set) nodeset.Node {
 	chosen := among.At(0)

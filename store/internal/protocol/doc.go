@@ -13,31 +13,38 @@
 //
 // A method that takes a model.Cursor makes one step of a walk over all jobs. The caller repeats it until the cursor is done.
 //
-// # The way of a job
+// # Files
 //
-//	copies.go, copy_holding.go      other nodes get their copies; copy_placement.go chooses these nodes
-//	copy_handout.go, enqueue.go     a node that keeps no copy lets another holder queue it
-//	copy_recall.go, copy_reconfirm.go    its producer gets an error, and repeats the command
-//	delivery.go                into the queue, and out to a consumer
-//	failures.go, failure_updates.go    back after a NACK or an expired lease, or dead
-//	failure_policy.go                  the node's defaults for a failure and for the end of the TTL
-//	acks.go, list_pops.go           all holders forget it; package tombstone recognizes late messages about it
-//	owner_questions.go, owner_location.go  the holders agree on its owner, which owner_announce.go tells them
-//	demand.go, owner_handover.go     it moves to a node with consumers
-//	demand_pull.go                    or to one whose consumer does not wait
-//	leader.go                  it belongs at the leader, if its queue is a list or has limits
+// The name of a file begins with its subject. In the order of a job's life:
 //
-// # Machines
+//	copies, copy_*       other nodes get their copies
+//	delivery*            into the queue, and out to a consumer
+//	demand*              consumers at other nodes ask for it
+//	owner_*              the holders agree on its owner; package ownership decides, and owner_decisions.go carries that out
+//	failures, failure_*  back after a NACK or an expired lease, or dead
+//	acks, ack_*          all holders forget it
+//	finished*            its result is kept and reported
+//
+// Beside that:
+//
+//	key_*                unique keys
+//	lists, list_*        the lists of Redis; sorted_sets.go and tube_* have the other types
+//	leader*              lists and queues with limits belong at the leader
+//	purge*               QPURGE
+//	repair*              lost copies are replaced
+//	settings*, pauses    the replicated table
+//	export_*, import*    backups
+//	leave*               this node stops or leaves
 //
 // Six parts of the protocol are fields of [Shard] that own their state: only their own methods touch it. The first file of each begins
 // with what it guarantees.
 //
-//	Repair     replaces lost copies                    repair.go, repair_barrier.go, repair_checks.go, repair_surplus.go
-//	Takeover   finds an owner for jobs that have none  owner_takeover.go, ownerless.go, owner_adoption.go
-//	Claims     asks whether a unique key is free       key_claims.go, key_state.go, copy_reconfirm.go
-//	Gathering  collects the elements at a new leader   leader_gather.go
-//	Passing    brings later elements to the leader     leader_passing.go, leader_sharing.go
-//	Leaving    gives jobs away before this node goes   leave.go, leave_retire.go, leave_stopping.go
+//	Repair     repair.go
+//	Takeover   owner_takeover.go
+//	Claims     key_claims.go
+//	Gathering  leader_gather.go
+//	Passing    leader_passing.go
+//	Leaving    leave.go
 //
 // A new message needs a type in package wire, a handler here, and a case in receive.go. New data in a message needs a tag; see wire/tagged.go.
 package protocol

@@ -19,7 +19,7 @@ import (
 //   - Jobs with the fewest copies come first.
 //   - Only one holder of a job makes copies, the first one. So holders that agree on who lives make no more than are missing.
 //
-// A holder is *living* until it is lost, even if it has failed. The *first* one wins a draw among those that can be reached (firstOf).
+// A holder is *living* until it is lost, even if it has failed. The *first* one wins the tie among those that can be reached (firstOf).
 //
 // A check walks over all jobs several times. Each walk is a round, and the node makes it in steps:
 //

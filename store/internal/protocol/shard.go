@@ -29,7 +29,7 @@ type Shard struct {
 
 	// Each of these machines owns its state, and has a file that begins with what it guarantees.
 	Repair    Repair    // replaces lost copies
-	Takeover  Takeover  // finds an owner for jobs that have none
+	Takeover  Takeover  // paces the takeover of jobs that have no owner
 	Claims    Claims    // asks whether a unique key is free
 	Gathering Gathering // collects the elements of lists at a new leader
 	Passing   Passing   // brings later ones there

@@ -14,7 +14,9 @@ import (
 
 var namedConsumer = model.FetchOptions{Token: true, Consumer: wire.NewConsumer(7, 1)}
 
-func statusOf(r *storetest.Shard, id jobid.ID) model.Status { return r.S.Queues.Status(r.Now, id.Number()) }
+func statusOf(r *storetest.Shard, id jobid.ID) model.Status {
+	return r.S.Queues.Status(r.Now, id.Number())
+}
 
 func TestHistoryOutlastsKicksRestartsAndRewrites(t *testing.T) {
 	t.Parallel()

@@ -18,13 +18,13 @@
 // Read queue.go, jobs.go and delivery.go first. The other files are, by topic:
 //
 //	order and consumers  order, yield, waiters, pauses, ties
-//	QSET                 rules, limiter, rate, breaker, groups, ordered
+//	QSET                 rules, policy, limiter, rate, breaker, groups, ordered
 //	lists and sets       lists, gaps, list_expiry, list_phases, list_versions, sorted_sets
 //	long work            locks, steps, detached, removals, passed_expiry
-//	export and import    list_export, restore
+//	export and import    export, list_export, restore
 //	other nodes          holders, supply, consumption, marks, stages, transit, replica_status
 //	statistics           counts, stats, times, obstacle, touched
-//	searches             directory, scan, search, agenda
+//	searches             directory, scan, search, agenda, lookup, forecast
 //	the AOF              aof, replay, compact
 //	invariants           verify, verify_queues, verify_limiters
 package queues

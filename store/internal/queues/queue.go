@@ -23,7 +23,7 @@ type Registry struct {
 	waited     *Queue         // the first of the queues with waiting consumers
 	counts     model.Counts   // of all queues; Jobs without the active ones
 	counting   nodeset.Set    // other nodes that count dead jobs for the cluster
-	resting    int            // copies that rest; see protocol/audit.go
+	resting    int            // copies that rest; see ownership/timer.go
 	scarce     scarceCounts   // of all queues
 	deadBodies int64          // bytes
 	heldBack   map[uint32]int // by queue: jobs that are due, and wait for the end of a pause of the input

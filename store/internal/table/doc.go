@@ -6,7 +6,7 @@
 // [Table.Handle] finds the [jobid.Handle] of a job: a number that is valid until the job is removed, and is then reused. It leads to three parts:
 //
 //   - Every job has a [Slot], with its id, its [jobstate.State] and its times.
-//   - A job that other nodes hold has [Copies]: where it is, and what this node is doing about its holders.
+//   - A job that other nodes hold has [Copies]: its [ownership.Knowledge], and what this node is doing about its holders.
 //   - A job with a priority, tries, a group or the like has [Attributes].
 //
 // The table also keeps what belongs to few jobs or outlives them: tokens, histories, unique keys, finished jobs, and settings.
@@ -16,7 +16,7 @@
 //	New*, Register, Unregister   add and remove a job                 jobs.go
 //	Become*                      change its state                     transitions.go (read this first)
 //	StartTimer, FireTimers       wake it at its earliest time         timers.go
-//	Holders, Pending, Confirmed  say which nodes hold it              copies.go, location.go, progress.go
+//	Holders, Pending, Confirmed  say which nodes hold it              copies.go, progress.go
 //	Walk                         visit all jobs, in steps             walk.go
 //	Journal*                     write its records                    puts.go, aof.go
 //	Replay*, Settle*             read the AOF at the start            replay.go
