@@ -2,17 +2,15 @@ package ownership
 
 import (
 	"fmt"
-	"slices"
 	"unsafe"
 
 	"github.com/disqo/disqo/store/internal/jobstate"
 	"github.com/disqo/disqo/store/model"
 	"github.com/disqo/disqo/store/nodeset"
 	"github.com/disqo/disqo/store/unit"
-	"github.com/disqo/disqo/store/wire"
 )
 
-// This file has the network, the clients and the faults around three nodes, and lists what can happen next.
+// This file has the state of three nodes and their clients, and lists what can happen next.
 
 // world is one state of the model. It has neither pointers nor padding, so its bytes can be copied and hashed.
 type world struct {
@@ -30,117 +28,12 @@ type world struct {
 	verdicts  timer // by when the others notice that a node was killed
 	consumer  timer // the lease that a consumer believes to have
 	ownerless int16 // milliseconds for which no node has had the job, although the nodes could know
-	_         [6]byte
 	patience  int16 // how much longer than usual that may last
+	_         [6]byte
 }
 
+// unlimited is a bound that is never used up.
 const unlimited = 255
-
-type message struct {
-	number   uint32
-	counts   wire.Counts
-	left     int16
-	link     uint8 // 3 * sender + receiver
-	isDue    bool  // it was sent a tick ago
-	kind     messageKind
-	owner    uint8 // the index of a node
-	purpose  Purpose
-	handover uint8
-	byClient bool
-	adopted  bool
-	_        [2]byte
-}
-
-type messageKind uint8
-
-const (
-	queued messageKind = iota
-	leased
-	backingOff
-	delayed
-	willQueue
-	absent
-	yourJob
-	refused
-	hello // begins a new link
-	helloAfterRestart
-	turn // from a node to itself: the next upkeep
-)
-
-func (m message) hasNumber() bool { return m.kind < hello && m.kind != delayed }
-
-func (m message) String() string {
-	owner := string(rune('A' + m.owner))
-	name := [...]string{
-		"QUEUED at " + owner, "LEASED at " + owner, "back-off at " + owner, "delay",
-		"WILLQUEUE to " + [...]string{"retry", "take over", "locate", "audit"}[m.purpose],
-		"ABSENT", "YOURJOB", "REFUSED", "hello", "hello after restart", "its turn",
-	}[m.kind]
-	if m.byClient {
-		name += " by a client"
-	}
-	return fmt.Sprintf("%s #%d", name, m.number)
-}
-
-func (w *world) push(from, to int, m message) {
-	m.link = uint8(3*from + to)
-	m.isDue = false
-	at := w.inFlight
-	for ; at > 0 && w.network[at-1].link > m.link; at-- {
-		w.network[at] = w.network[at-1]
-	}
-	w.network[at] = m
-	w.inFlight++
-}
-
-// head returns the position of the next message on a link, or -1.
-func (w *world) head(from, to int) int {
-	return slices.IndexFunc(w.network[:w.inFlight], func(m message) bool { return int(m.link) == 3*from+to })
-}
-
-func (w *world) remove(at int) message {
-	m := w.network[at]
-	copy(w.network[at:], w.network[at+1:])
-	w.inFlight--
-	w.network[w.inFlight] = message{}
-	return m
-}
-
-func (a actor) send(to nodeset.Set, m message) {
-	for n := range to.Each {
-		if peer := a.indexOf(n); a.peers[n] == linked && !a.world.outage.separates(a.index, peer) {
-			a.world.push(a.index, peer, m)
-		}
-	}
-}
-
-// fault is the one thing that goes wrong.
-type fault uint8
-
-const (
-	noFault fault = iota
-	loss          // a link breaks, loses what it has, and is made anew
-	restart       // a node is killed, and starts again from its AOF
-	cut           // a link fails for a while, or a node is cut off from both others
-)
-
-// verdictWithin is how long the others may take to notice that a node was killed. That is longer than backupWait.
-const verdictWithin = 1500
-
-// outage is a restart or a cut that has begun.
-type outage struct {
-	happened   bool
-	node, peer uint8 // if they are the same, the node reaches nobody
-	lasts      bool
-}
-
-func (o *outage) separates(a, b int) bool {
-	if !o.lasts || a == b {
-		return false
-	}
-	isPair := func(a, b int) bool { return a == int(o.node) && (b == int(o.peer) || o.node == o.peer) }
-	return isPair(a, b) || isPair(b, a)
-}
 
 // step is something that can happen. Its text is that of the scripts in explore_test.go.
 type step struct {
@@ -244,46 +137,6 @@ func (w *world) runsCommand(i int) bool {
 	return true
 }
 
-// verdict returns what a node will think of a peer that it cannot reach. The third node vouches for a peer that it still reaches.
-func (w *world) verdict() peerState {
-	if w.outage.node == w.outage.peer {
-		return gone
-	}
-	return distant
-}
-
-func (w *world) mayNotice(i int) bool {
-	for j := range w.nodes {
-		if w.outage.separates(i, j) && !w.nodes[i].down && w.nodes[i].peers[(j-i+3)%3] != w.verdict() {
-			return true
-		}
-	}
-	return false
-}
-
-func (a actor) noticeOutage() {
-	verdict := a.world.verdict()
-	for n := range others.Each {
-		if a.world.outage.separates(a.index, a.indexOf(n)) {
-			a.peers[n] = verdict
-		}
-	}
-	if verdict == gone {
-		a.decide(func(d *Decision) { d.OnNodesLost(nodeset.Set{}) })
-	}
-}
-
-// nextMessage returns when the next message must arrive.
-func (w *world) nextMessage() timer {
-	switch {
-	case w.inFlight == 0:
-		return 0
-	case slices.ContainsFunc(w.network[:w.inFlight], func(m message) bool { return m.isDue }):
-		return after(0)
-	}
-	return after(tick)
-}
-
 func (w *world) nextDeadline() timer {
 	return earliest(w.nextMessage(), w.verdicts, w.nodes[0].nextTimer(), w.nodes[1].nextTimer(), w.nodes[2].nextTimer())
 }
@@ -368,56 +221,6 @@ func (a actor) leaseByClient(st jobstate.State, ms unit.Millis) {
 	a.send(others, m)
 }
 
-// lose empties a link. A lost handover or refusal excuses no duplicate, because no node has the job then.
-func (w *world) lose(from, to int) {
-	for w.head(from, to) >= 0 {
-		kind := w.remove(w.head(from, to)).kind
-		w.excused = w.excused || !w.nodes[to].down && kind != yourJob && kind != refused
-	}
-}
-
-func (w *world) beginOutage(s step) {
-	w.outage = outage{happened: true, node: s.node, peer: s.peer, lasts: true}
-	if n := &w.nodes[s.node]; s.kind == isKilled {
-		w.excused = n.notice.runs() && n.state == jobstate.Leased
-		w.verdicts = after(verdictWithin)
-		*n = node{down: true, logged: n.logged}
-		w.lose(int(s.node), int(s.node))
-	} else {
-		w.excused = true
-	}
-	for i := range w.nodes {
-		for j := range w.nodes {
-			if w.outage.separates(i, j) {
-				w.lose(i, j)
-			}
-			if w.nodes[j].down && i != j {
-				w.nodes[i].peers[(j-i+3)%3] = distant // it sees the connection end
-			}
-		}
-	}
-}
-
-func (w *world) endOutage(failed actor) {
-	restarts := failed.down
-	if restarts {
-		failed.start()
-	}
-	for i := range w.nodes {
-		for j := range w.nodes {
-			switch {
-			case !w.outage.separates(i, j):
-			case restarts && i == failed.index:
-				w.push(i, j, message{kind: helloAfterRestart})
-			default:
-				w.push(i, j, message{kind: hello})
-			}
-		}
-	}
-	w.outage = outage{happened: true}
-	w.verdicts = 0
-}
-
 func (w *world) age(ms unit.Millis) {
 	if w.owners() > 0 || w.isBlind() {
 		w.ownerless = 0
@@ -450,11 +253,6 @@ func (w *world) owners() (n int) {
 	return n
 }
 
-// isBlind reports whether a node may have the job for all that another one can know.
-func (w *world) isBlind() bool {
-	return w.outage.lasts && (w.fault == cut || w.mayNotice(0) || w.mayNotice(1) || w.mayNotice(2))
-}
-
 // forgetHistory clears what cannot matter any more, so that more states are equal.
 func (w *world) forgetHistory() {
 	mayRestart := w.fault == restart && !w.outage.happened
@@ -475,26 +273,6 @@ func (w *world) forgetHistory() {
 	}
 	if !mayRestart && !w.hasDownNode() {
 		w.lowerNumbers()
-	}
-}
-
-func (w *world) hasDownNode() bool { return w.outage.lasts && w.nodes[w.outage.node].down }
-
-// lowerNumbers lets the lowest number be 1. Only their distances matter, unless a node begins again at 0.
-func (w *world) lowerNumbers() {
-	lowest := min(w.nodes[0].number, w.nodes[1].number, w.nodes[2].number)
-	for _, m := range w.network[:w.inFlight] {
-		if m.hasNumber() {
-			lowest = min(lowest, m.number)
-		}
-	}
-	for i := range w.nodes {
-		w.nodes[i].number -= lowest - 1
-	}
-	for i, m := range w.network[:w.inFlight] {
-		if m.hasNumber() {
-			w.network[i].number -= lowest - 1
-		}
 	}
 }
 
