@@ -215,9 +215,13 @@ func (a *Absence) review() {
 
 	reports := map[string]lastReport{}
 	inTransition := false
+	down := 0
 	for number := range v.Members().Each {
 		id := a.peers.Index.ID(number)
 		p := a.byNode[id]
+		if p.isDown {
+			down++
+		}
 		wasExcused := p.excused
 		p.excused = p.takenOver && p.report != nil && a.allHaveTakenOver(v, id)
 		held := p.holds
@@ -237,7 +241,7 @@ func (a *Absence) review() {
 	if len(reports) == 0 || v.Minority {
 		a.excuses.Store(nil)
 	} else {
-		a.excuses.Store(&Excuses{reports: reports, deferred: v.Deferred})
+		a.excuses.Store(&Excuses{reports: reports, down: down, deferred: v.Deferred})
 	}
 	a.inTransition.Store(inTransition)
 }

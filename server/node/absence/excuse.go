@@ -44,6 +44,7 @@ func (c *Concern) includes(s *wire.Scarce) bool {
 // earlier moments may lack the jobs that were taken over since. It never changes, and nil excuses no node.
 type Excuses struct {
 	reports  map[string]lastReport // by the ids of these nodes
+	down     int                   // members that were down, excused or not
 	deferred wire.QueueSet         // see model.View.Deferred
 }
 
@@ -69,7 +70,7 @@ func (e *Excuses) Cover(missing []string, c Concern) bool {
 	if e == nil || e.awaitsLeader(&c) {
 		return false
 	}
-	absent := max(len(missing), len(e.reports)) // a node that was replaced since then has not answered either
+	absent := max(len(missing), e.down) // a node that was replaced since then has not answered either
 	for _, id := range missing {
 		report, isDown := e.reports[id]
 		if !isDown || report.mayHaveAllCopies(absent, &c) {
