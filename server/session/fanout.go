@@ -49,9 +49,10 @@ type FanOut struct {
 	nodes  []string // those that have always answered; this one is the first
 	silent []string
 
-	mayExcuse bool             // see BeginFanOutFor
-	excuses   *absence.Excuses // nil: each silent node makes the answer incomplete
-	concern   absence.Concern
+	mayExcuse   bool             // see BeginFanOutFor
+	excuses     *absence.Excuses // nil: each silent node makes the answer incomplete
+	transitions uint64           // of package absence, when the excuses were read
+	concern     absence.Concern
 }
 
 // Answer is the reply of a part at one node.
@@ -87,6 +88,7 @@ func (s *Session) BeginFanOutFor(scope arg.Scope, c absence.Concern) (*FanOut, e
 // awaitExcuses waits for a node that is stopping or returning, and leaves out those that are down.
 func (q *FanOut) awaitExcuses() {
 	q.excuses = q.s.Node.Absence.Await()
+	q.transitions = q.s.Node.Absence.Transitions()
 	for _, id := range q.excuses.Nodes() {
 		q.leaveOut(id)
 	}
@@ -99,7 +101,7 @@ func (q *FanOut) Restart() bool {
 		return false
 	}
 	a := q.s.Node.Absence
-	if !a.IsInTransition() && slices.Equal(a.Excuses().Nodes(), q.excuses.Nodes()) {
+	if !a.IsInTransition() && a.Transitions() == q.transitions && slices.Equal(a.Excuses().Nodes(), q.excuses.Nodes()) {
 		return false
 	}
 	q.nodes = append(q.nodes[:1], q.s.Node.Peers.IDs()...)

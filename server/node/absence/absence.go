@@ -54,6 +54,7 @@ type Absence struct {
 
 	excuses      atomic.Pointer[Excuses]
 	inTransition atomic.Bool
+	transitions  atomic.Uint64
 
 	mu      sync.Mutex
 	byNode  map[nodeset.ID]*peer
@@ -86,6 +87,9 @@ func (a *Absence) Excuses() *Excuses { return a.excuses.Load() }
 
 // IsInTransition reports whether a peer that does not work will probably be excused or work in a moment.
 func (a *Absence) IsInTransition() bool { return a.inTransition.Load() }
+
+// Transitions returns how many transitions have begun. A quick restart can begin and end during one command.
+func (a *Absence) Transitions() uint64 { return a.transitions.Load() }
 
 // Await returns the excuses after a transition. It must not be called in a TxLock.
 func (a *Absence) Await() *Excuses {
@@ -243,7 +247,9 @@ func (a *Absence) review() {
 	} else {
 		a.excuses.Store(&Excuses{reports: reports, down: down, deferred: v.Deferred})
 	}
-	a.inTransition.Store(inTransition)
+	if was := a.inTransition.Swap(inTransition); inTransition && !was {
+		a.transitions.Add(1)
+	}
 }
 
 // works reports whether the process that has made the last report of a peer answers.

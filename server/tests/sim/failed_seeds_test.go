@@ -22,6 +22,7 @@ var failedSeeds = []failedGroup{
 	{"a holder that had missed PROMOTE showed the finished job", onlyPart((*sim).compareWithNodeDown), []uint64{1799107000000253}},
 	{"a missing node's report counted copies at a replaced one", onlyPart((*sim).checkAnswers), []uint64{55, 874}},
 	{"a node that was down without a report was replaced just before a count", onlyPart((*sim).checkAnswers), []uint64{1799109000000348}},
+	{"a node stopped and returned during one count", onlyPart((*sim).checkAnswers), []uint64{1799109000000154}},
 	{"QLEN missed the jobs that a node located after a partition", onlyPart((*sim).checkAnswers), []uint64{
 		112, 170, 246, 264, 289, 330, 387, 409, 655, 856, 882, 965, 968, 1208, 1304, 1306,
 	}},
