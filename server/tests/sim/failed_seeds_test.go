@@ -23,6 +23,7 @@ var failedSeeds = []failedGroup{
 	{"a missing node's report counted copies at a replaced one", onlyPart((*sim).checkAnswers), []uint64{55, 874}},
 	{"a node that was down without a report was replaced just before a count", onlyPart((*sim).checkAnswers), []uint64{1799109000000348}},
 	{"a node stopped and returned during one count", onlyPart((*sim).checkAnswers), []uint64{1799109000000154}},
+	{"the back-off of an adopted lease ended a later lease at the owner", Run, []uint64{1799109000000445}},
 	{"QLEN missed the jobs that a node located after a partition", onlyPart((*sim).checkAnswers), []uint64{
 		112, 170, 246, 264, 289, 330, 387, 409, 655, 856, 882, 965, 968, 1208, 1304, 1306,
 	}},

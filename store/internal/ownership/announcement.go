@@ -81,10 +81,11 @@ func (d *Decision) endsOwnLease(a *Announcement) bool {
 	return a.ByClient || d.missedCommand(a)
 }
 
-// bringsNews reports whether an announcement follows from something that this node has not counted yet. WORKING and NACK FREE count
-// nothing, so only their number shows that they are new.
+// bringsNews reports whether an announcement follows from a command that this node has not counted yet. WORKING and NACK FREE count
+// nothing, so only their number shows that they are new. A back-off is also said to be ByClient if a lease has only run out at the sender.
 func (d *Decision) bringsNews(a *Announcement) bool {
-	return a.Counts.Nacks > d.Counts.Nacks || a.Counts.Redeliveries > d.Counts.Redeliveries || model.Later(a.Number, d.number)
+	enqueued := !a.BackingOff && a.Counts.Redeliveries > d.Counts.Redeliveries
+	return enqueued || a.Counts.Nacks > d.Counts.Nacks || model.Later(a.Number, d.number)
 }
 
 // endsEarlierDelivery reports whether a node has taken the job back without knowing of its latest delivery, for example in a partition.

@@ -158,3 +158,17 @@ func TestSuccessorCountsOnFromTheLatestNumber(t *testing.T) {
 	m.Pass(5)
 	require.Equal(t, "queued", m.States(id)[3])
 }
+
+// A holder has adopted a lease in a partition, and the job backs off there when it runs out. The owner has delivered the job again since.
+func TestBackOffOfAnEarlierDeliveryEndsNoLease(t *testing.T) {
+	t.Parallel()
+	m, id := jobInState(t, jobstate.Leased)
+	owner := m.Nodes[0]
+	old := wire.Location{ID: id, Node: owner.NumberOf(1), Number: m.CopiesAt(id, 0).Number() + 2, Left: 1000, Counts: wire.Counts{Redeliveries: 1}}
+	require.True(t, owner.Nack(id, &protocol.Refusal{Free: true}))
+	require.Len(t, owner.Fetch("q", 1), 1)
+	receiveFrom(owner, 1, &wire.Leased{Location: old, ByClient: true, BackingOff: true})
+	m.Pass(10)
+	require.Zero(t, m.RequireOneOwner(t, id, jobstate.Leased))
+	require.Greater(t, owner.Get(id).NextQueue, m.Now+5000)
+}
