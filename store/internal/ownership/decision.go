@@ -79,7 +79,7 @@ const (
 	Ask          Verb = iota // send WILLQUEUE
 	Announce                 // say that the job is queued, leased or delayed here
 	AnnounceSoon             // say so to all holders a little later, if it is still true
-	Promise                  // send QUEUED, although the job has yet to enter the queue here
+	Promise                  // send QUEUED, whether the job is in the queue here or about to enter it
 	Relay                    // pass on which other node has the job, with the time that is left
 	Remind                   // tell the receiver the latest number, in a QUEUED that names it
 	Deny                     // send ABSENT
@@ -92,12 +92,12 @@ const (
 
 	// The queue
 	Queue          // queue the job, which no other holder has; that is no retry
-	FallDue        // end the delay, lease or back-off: the job is queued, backs off or dies
+	FallDue        // no holder has objected: queue the job, unless a failed lease makes it back off or die
 	FallDueInPause // the same, but the job must not enter its queue yet
 	DisownLease    // let no earlier consumer of this node end the present lease
 
 	// Later events
-	JoinLine       // call OnTurn when the job is the first ownerless one of its queue
+	JoinLine       // call OnTurn when the job is the first ownerless one of its queue, unless OwnerMayBeBack
 	JoinBackupLine // the same, but only if the other holders make no progress for a while
 	AwaitSilence   // call OnSilence after AskAllBefore, with the time AskOwnerBefore from now
 	KeepLocating   // call OnLocateRound again

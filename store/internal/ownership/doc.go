@@ -1,14 +1,30 @@
 // Package ownership decides which node owns a job. It takes what this node knows about one job and an event, and returns the new knowledge
 // and what to do. It sees no queue, table or other job, and sends nothing itself.
 //
-// Several nodes hold a copy of a job. One of these holders, the owner, has it queued, delayed or leased to a consumer. There is no election.
-// Four rules keep one owner:
+// Several nodes hold a copy of a job. One of these holders, the owner, has it queued, delayed or leased to a consumer. The holders do not
+// vote. Four rules keep one owner:
 //
-//  1. The owner announces that it has the job. Each announcement has a number, one more than the highest that its sender knows, and the
-//     highest number wins.
+//  1. The owner announces that it has the job, with a number. Each claim raises the highest number that its node knows by 1, and a client's
+//     command by 16 more. The higher number usually wins. But a running lease beats QUEUED, and an unsure holder believes any owner.
 //  2. Before another holder queues its copy, it asks the others. Any node that has the job answers, and silence lets the asker go on.
 //  3. If two holders ask at the same time, their IDs break the tie, and the loser waits.
 //  4. A duplicate is better than a loss. If the owner lives but does not answer in time, the job has two owners until they hear each other.
+//
+// # States
+//
+// Beside its [Knowledge], a job has a state from package jobstate, and a time at which it is due:
+//
+//	Queued, Leased, Delayed, BackingOff   this node is the owner; due is when the job is queued again
+//	CopyQueued, CopyLeased, ...           the same at another node (AtOwner); due is the end of the retry clock
+//	Locating                              it was queued here before a restart or freeze
+//	SetAside                              DEQUEUE or a pause keeps it from its queue
+//	WaitRepl                              it is new, and waits for its copies
+//	Spent, AnyMoved                       an at-most-once job that was delivered, or given away
+//
+// Another node *answers* while its link works. It is *distant* if it may be alive but cannot be asked, *absent* if nobody has reached it for
+// some seconds, and *gone* if its process has ended or was silent for too long. [model.View] has these sets. A node *thaws* when its process
+// goes on after a freeze. The cluster has a *leader*, which owns the elements of lists and the jobs of queues with limits. A few rules make
+// way for it, and no other job needs it. planted.Is is false unless a test injects a fault.
 //
 // # Events
 //

@@ -12,26 +12,28 @@ import (
 // owner before the receiver begins, so the job is never at both:
 //
 //	A                                             B
-//	HandOver: follows B      YOURJOB  -------->   OnHandover: queues the job, and announces it with the next number
+//	HandOver: follows B      YOURJOB 6  ------>   OnHandover: queues the job, and announces it with number 7
 //	                                              or, if no consumer needs it any more:
-//	IsRefused: queues it     <--------  REFUSED   follows A (BackAtGiver)
+//	IsRefused: queues it     <------  REFUSED 6   follows A (BackAtGiver)
+//
+// The caller sends both messages, and decides whether to refuse, because that depends on the queue.
 //
 // No message confirms that an at-least-once job has arrived. If YOURJOB or REFUSED is lost, the link has ended, and the giver takes the job
 // over when there is a new one (OnNewLink). An at-most-once job cannot be taken over, so only REFUSED brings it back.
 
 // HandOver is called when this node has taken the job out of its queue, to send it to another node.
 func (d *Decision) HandOver(to nodeset.Node) {
-	d.handovers++
+	d.handovers = d.handovers%255 + 1 // 0 means never
 	if d.Retry == 0 {
 		return
 	}
 	d.become(jobstate.CopyQueued, d.Now+d.Retry+d.Chance.Jitter())
-	d.claim(InQueue) // the giver announces on behalf of the receiver, so it uses up a number
+	d.claim(InQueue) // YOURJOB counts as an announcement that the receiver has the job, so it takes a number
 	d.follow(to, InQueue, d.Due)
 }
 
 // OnHandover is called when a node hands over a job that is alive here, and that this node wants. It reports whether the caller must queue
-// the job, with the cause ByHandover. If not, the giver is told who has the job.
+// the job, with the cause ByHandover. It does not if this node has the job already, or knows a later owner.
 func (d *Decision) OnHandover(from nodeset.Node, number uint32) (queue bool) {
 	if d.Retry == 0 {
 		return d.State.In(jobstate.AnyMoved)
@@ -56,9 +58,8 @@ func (d *Decision) keepsLease(number uint32) bool {
 	return d.isBusy() && (!d.hasAdopted() || model.Later(d.number, number))
 }
 
-// BackAtGiver returns the announcement that a node gives itself when it refuses an at-least-once job. It may have asked where the job is,
-// and would get no answer, because the giver had just given it away. Or the giver has denied having the job for that reason, and
-// both would queue it.
+// BackAtGiver returns the announcement that a node gives itself when it refuses an at-least-once job. It must follow the giver from then on:
+// while the job was on its way, the giver has ignored or denied questions about it, so this node might otherwise queue it too.
 func BackAtGiver(giver nodeset.Node, number uint32, retry unit.Millis, counts wire.Counts) Announcement {
 	return Announcement{From: giver, Owner: giver, Location: InQueue, Number: number, Left: retry, Counts: counts, IsRefusal: true}
 }

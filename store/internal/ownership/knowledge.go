@@ -58,7 +58,8 @@ func OfOwnJob(st jobstate.State) Knowledge {
 	return k
 }
 
-// Owner returns the node that has the job. It is only a guess if the location is unknown.
+// Owner returns the node that has the job. It is only a guess if the location is unknown. After a start it is nodeset.Self, the zero
+// value, until this node hears of an owner.
 func (k *Knowledge) Owner() nodeset.Node { return k.owner }
 
 // Location returns where the owner has the job.
@@ -67,12 +68,13 @@ func (k *Knowledge) Location() Location { return k.location }
 // Number returns the number of the latest announcement that this node has made or heard.
 func (k *Knowledge) Number() uint32 { return k.number }
 
-// Until returns how long the announcement of another node is valid. For a job that has ended, it returns since when.
+// Until returns when the announcement of another node expires. If the location is unknown, it is the end of LocateWait, and for a job
+// that has ended, the time of its end.
 func (k *Knowledge) Until() unit.Millis {
 	return unit.Millis(k.until[0]) | unit.Millis(k.until[1])<<16 | unit.Millis(k.until[2])<<32
 }
 
-// Handovers returns how often this node has handed the job over, modulo 256.
+// Handovers returns how often this node has handed the job over. After 255, it begins again at 1.
 func (k *Knowledge) Handovers() uint8 { return k.handovers }
 
 // IsRecovering reports whether this node has not heard who owns the job since its start or freeze.

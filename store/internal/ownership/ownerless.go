@@ -9,7 +9,7 @@ import (
 // These events and rules say when a job is ownerless: its owner is gone, has been absent for the job's RETRY, has restarted, or denies
 // having it. takeover.go says what follows.
 
-// OnNodesLost is called when nodes are gone or have restarted. No message of the restarted nodes may have been received yet.
+// OnNodesLost is called when nodes are gone or have restarted. Call it before any message from a restarted node is handled.
 func (d *Decision) OnNodesLost(restarted nodeset.Set) {
 	leaderClaims := d.IsGathered && !d.mayBeLeased()
 	leadsTakeover := d.phase == InLine && d.IsSuccessor()

@@ -13,7 +13,7 @@ import (
 //	ownerless, but not due    Waiting -> InLineToAdopt -> AskedToAdopt -> owned here, in the same state
 //
 // The loser of a tie goes to Yielding, and from there to AskedAll. An announcement that this node believes leads back to Waiting from any
-// phase. An owner keeps the phase in which it got the job, until a lease begins.
+// phase. An owner that has got the job by asking stays in that phase until a lease begins, so WaitsForAnswer can be true at an owner.
 type Phase uint8
 
 // The phases.
@@ -104,7 +104,7 @@ func (k *Knowledge) lineUp() {
 	k.marks |= undelivered
 }
 
-// noteAsked enters AskedOwner, AskedAll or AskedToAdopt.
+// noteAsked enters AskedOwner, AskedAll or AskedToAdopt. It clears the count of yields, unless this node is asking already.
 func (k *Knowledge) noteAsked(next Phase) {
 	k.setYields(k.yields())
 	k.phase = next

@@ -19,12 +19,15 @@ import (
 //	QUEUED with a higher number than theirs  ------>   they follow A, and leave the line
 //
 // A holder that is about to queue the job does not answer, and A hears its announcement instead. If an answer never comes, the job is taken
-// over or waits for its retry clock. A lease that is still running goes on at A, which announces it over each new link.
+// over or waits for its retry clock.
+//
+// A lease that is still running goes on at A, and the caller announces it over each new link, with number 0. B and C were about to adopt it,
+// and wait for its end instead (waitForOlder). One that has adopted it already gives it back (returnAdoptedLease).
 
 // The times after a start or freeze, in milliseconds.
 const (
 	RejoinTime = 3000 // how long a node waits for the others to link to it, before it queues what they may have
-	LocateWait = 2000 // how long a holder lets another one queue a job, after it has answered ABSENT
+	LocateWait = 2000 // how long a holder that knows no location puts off its own search, after it has answered ABSENT
 )
 
 // Search is the state of the question ToLocate. Few jobs have one, so it is no part of Knowledge.
@@ -182,7 +185,8 @@ func (d *Decision) helpsLocating(q Question) bool {
 	return d.isAtThirdNode(q.From) && !isDoubtful
 }
 
-// answerLocate denies having the job, and takes the asker for its next owner. Silence keeps the asker from queueing it early.
+// answerLocate denies having the job. If this node knows no location, it takes the asker for the next owner. Silence
+// keeps the asker from queueing it early.
 func (d *Decision) answerLocate(asker nodeset.Node) {
 	willQueue := !d.isPlainCopy() || d.phase == AskedAll
 	consumerGoesOn := d.LeasedAt(asker) && d.Until() > d.Now // although that node has lost the lease in its restart

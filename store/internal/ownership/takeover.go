@@ -60,8 +60,8 @@ func (d *Decision) keepsItsTime() bool {
 	return d.State == jobstate.CopyDelayed || d.mayBeLeased() && !planted.Is(planted.HastyTakeover)
 }
 
-// isFirstSuccessor reports whether this node goes first among the holders that it can reach, apart from the former owner. They rank the
-// same for all jobs of a queue, so a backlog stays together. A node that is leaving goes last.
+// isFirstSuccessor reports whether this node goes first among the holders that it can reach, apart from the former owner. Unlike a tie,
+// the rank depends only on the hash of the queue, which the job's ID has, so a backlog stays together. A node that is leaving goes last.
 func (d *Decision) isFirstSuccessor() bool {
 	rank := func(node nodeset.Node) uint64 {
 		id := d.IDs.ID(node)

@@ -81,7 +81,7 @@ func (l *ownerlessJobs) Pop() any {
 	return last
 }
 
-// Find is called when nodes are gone or have restarted. No message of the restarted nodes may have been received yet.
+// Find is called when nodes are gone or have restarted. Call it before any message from a restarted node is handled.
 func (t *Takeover) Find(now unit.Millis, cursor *model.Cursor, restarted nodeset.Set) {
 	s := t.shard
 	for h := range s.Table.Walk(cursor) {
