@@ -2,7 +2,6 @@ package protocol
 
 import (
 	"github.com/disqo/disqo/store/internal/queues"
-	"github.com/disqo/disqo/store/internal/table"
 	"github.com/disqo/disqo/store/jobid"
 	"github.com/disqo/disqo/store/model"
 	"github.com/disqo/disqo/store/nodeset"
@@ -60,10 +59,4 @@ func (s *Shard) isBacklogged(node nodeset.Node) bool {
 func (s *Shard) isGathered(h jobid.Handle) bool {
 	j := s.Table.Slot(h)
 	return s.Table.View().Role != model.Standalone && j.LeaderServes() && j.Retry() > 0 && !j.HasDelay()
-}
-
-// countsForLimits reports whether this node leads and the queue of a job has limits. Then the copy here takes the job's slot
-// and its place in its group, wherever the job is.
-func (s *Shard) countsForLimits(j *table.Slot) bool {
-	return s.Table.View().Role.Leads() && s.Queues.JobQueue(j).Limited()
 }
