@@ -254,6 +254,8 @@ func (d *Decision) isNewer(a *Announcement) bool {
 	switch {
 	case d.State == jobstate.Locating && a.Location == InQueue && !asking && !a.IsRefusal:
 		return model.Later(a.Number, d.number) // otherwise that node may give way to what this one said before its freeze
+	case d.handedOverSince(a):
+		return false
 	case a.isFirstHand() && unsure:
 		return true // whatever the number, because the owner may have lost its numbers in a restart
 	case a.Number != d.number:
@@ -264,6 +266,12 @@ func (d *Decision) isNewer(a *Announcement) bool {
 		return a.isFirstHand() // the owner itself may say that there is more time
 	}
 	return d.winsTie(a.Owner, d.owner)
+}
+
+// handedOverSince reports whether a third node says that it has the job queued, with a lower number than the handover of this one. It may be
+// about to give way to what this node has said before. If this node followed it, it would ignore the refusal, and no node would have the job.
+func (d *Decision) handedOverSince(a *Announcement) bool {
+	return d.HandedOverTo(d.owner) && a.Owner != d.owner && a.Location == InQueue && model.Later(d.number, a.Number)
 }
 
 // weigh decides what an announcement changes for a job that is not queued here. An older one must not change the owner, or two nodes would

@@ -172,3 +172,16 @@ func TestBackOffOfAnEarlierDeliveryEndsNoLease(t *testing.T) {
 	require.Zero(t, m.RequireOneOwner(t, id, jobstate.Leased))
 	require.Greater(t, owner.Get(id).NextQueue, m.Now+5000)
 }
+
+// After a partition, the giver asks about its handover, and hears an old announcement of a node that has given way since.
+func TestOlderOwnerDoesNotEndAHandover(t *testing.T) {
+	t.Parallel()
+	m, id := jobInState(t, jobstate.Queued)
+	giver := m.Nodes[0]
+	old := wire.Location{ID: id, Node: giver.NumberOf(2), Number: m.CopiesAt(id, 0).Number(), Left: 60_000}
+	giver.Apply(func(s *protocol.Shard) { protocol.HandOver(s, m.Now, s.Table.Handle(&id), giver.NumberOf(1), &giver.Fx) })
+	takeOverNow(giver, id)
+	receiveFrom(giver, 2, &wire.Queued{Location: old})
+	m.Pass(10)
+	require.Equal(t, "queued", m.States(id)[0])
+}
