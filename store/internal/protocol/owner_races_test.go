@@ -179,7 +179,9 @@ func TestOlderOwnerDoesNotEndAHandover(t *testing.T) {
 	m, id := jobInState(t, jobstate.Queued)
 	giver := m.Nodes[0]
 	old := wire.Location{ID: id, Node: giver.NumberOf(2), Number: m.CopiesAt(id, 0).Number(), Left: 60_000}
-	giver.Apply(func(s *protocol.Shard) { protocol.HandOver(s, m.Now, s.Table.Handle(&id), giver.NumberOf(1), &giver.Fx) })
+	giver.Apply(func(s *protocol.Shard) {
+		protocol.HandOver(s, m.Now, s.Table.Handle(&id), giver.NumberOf(1), &giver.Fx)
+	})
 	takeOverNow(giver, id)
 	receiveFrom(giver, 2, &wire.Queued{Location: old})
 	m.Pass(10)
