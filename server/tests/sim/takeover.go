@@ -27,6 +27,7 @@ type failover struct {
 	waiting []jobid.ID // in their order of delivery
 	leased  []jobid.ID
 	delayed jobid.ID
+	buried  jobid.ID
 }
 
 func (s *sim) checkTakeover() {
@@ -67,27 +68,29 @@ func (s *sim) checkTakeover() {
 	f.checkReturn()
 	s.advance(s.now + recoveryTime)
 	f.checkPlaces(s.procs, true)
-	for _, id := range slices.Concat(f.waiting, f.leased, []jobid.ID{f.delayed}) {
+	for _, id := range slices.Concat(f.waiting, f.leased, []jobid.ID{f.delayed, f.buried}) {
 		f.others[0].on(f.others[0].boot, func() { f.others[0].ack(id) })
 	}
 	s.advance(s.now + recoveryTime)
 	s.checkRemoval()
 }
 
-// fill adds a delayed job and others, the most urgent ones last, and lets a consumer take two of them.
+// fill adds a delayed job, one to bury, and others, the most urgent ones last. It lets a consumer take two of them.
 func (f *failover) fill(copies int) {
 	const alike = 3 // jobs of each priority
 	add := fmt.Sprintf("ADDJOB %s stranded 0 TTL 120 RETRY 60 REPLICATE %d", ownerlessQueue, copies)
-	adds := []string{fmt.Sprint(add, " DELAY ", ownerlessDelay)}
+	adds := []string{fmt.Sprint(add, " DELAY ", ownerlessDelay), add + " PRIORITY 5"}
 	for priority := 4; priority > 0; priority-- {
 		adds = append(adds, slices.Repeat([]string{fmt.Sprint(add, " PRIORITY ", priority)}, alike)...)
 	}
 	ids := f.victim.addJobs(adds...)
 	f.delayed = ids[0]
-	for urgent := range slices.Chunk(ids[1:], alike) {
+	f.buried = ids[1]
+	for urgent := range slices.Chunk(ids[2:], alike) {
 		f.waiting = slices.Concat(urgent, f.waiting)
 	}
 	f.s.advance(f.s.now + second)
+	f.victim.askAndWait("BURY " + f.buried.String())
 	f.leased = f.fetch(f.victim, 2)
 	f.waiting = f.waiting[2:]
 	f.s.advance(f.s.now + newsTime)
@@ -132,6 +135,7 @@ func (f *failover) checkPlaces(procs []*proc, delayIsOver bool) {
 		expect("lease survives", id, false)
 	}
 	expect("takeover", f.delayed, delayIsOver)
+	expect("dead", f.buried, false)
 }
 
 // checkCounts checks that the nodes that stay count each job once.
