@@ -45,7 +45,7 @@ const tickStep = 16
 // timerFired does what is due for a job. Its timer has been stopped.
 func (s *Shard) timerFired(now unit.Millis, h jobid.Handle, fx *model.Effects) {
 	j := s.Table.Slot(h)
-	s.Table.StartTimer(h, j) // every path below calls Reschedule or drop, which stop it again
+	s.Table.StartTimer(h, j) // Reschedule and drop expect a running timer
 	if s.deleteIfDetached(now, h, fx) {
 		return
 	}
