@@ -25,7 +25,8 @@ var leastMade = map[int][]string{
 		exportCheck, fairShareCheck, jobDefaultsCheck, lengthCheck, needlessCheck, nodeDownCheck, progressCheck, silentNodeCheck,
 		"answered", "body", "burst", "database", "dead", "defaults", "died", "disagree", "each run", "held", "hidden", "leader stays",
 		"lease survives", "memory", "merge", "old queue", "one leader", "one queue", "pause", "popped", "promise", "purged", "quota",
-		"replaced", "slots", "stale token, delivering node", "still there", "stuck", "timeout", "tries", "unscheduled", "waits", "zone loss",
+		"replaced", "slots", "stale token, delivering node", "stays dead", "still there", "stuck", "timeout", "tries", "unscheduled",
+		"waits", "zone loss",
 	},
 	1000: {
 		drainsCheck, keptCheck, productionCheck, refusesCheck, reopensCheck, replyCheck, safeCheck, workCheck,

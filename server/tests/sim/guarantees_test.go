@@ -51,7 +51,7 @@ var proofs = map[string][]proof{
 		{consumerCheck, planted.OrphanedLease},
 	},
 	"Dead jobs": {
-		{"died", planted.HastyDeath}, {"tries", planted.UncountedTry}, {"dead", planted.UntoldDeath},
+		{"died", planted.HastyDeath}, {"tries", planted.UncountedTry}, {"stays dead", planted.UntoldDeath},
 	},
 	"Idle workers":  {{"waits", planted.ForgottenNeed}, {"wake", planted.LostWake}, {"hand-off", planted.DoubleHandOff}},
 	"Order":         {{"order", planted.NoPriority}, {"starved", planted.OwnJobsFirst}},

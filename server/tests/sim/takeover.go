@@ -135,7 +135,7 @@ func (f *failover) checkPlaces(procs []*proc, delayIsOver bool) {
 		expect("lease survives", id, false)
 	}
 	expect("takeover", f.delayed, delayIsOver)
-	expect("dead", f.buried, false)
+	expect("stays dead", f.buried, false)
 }
 
 // checkCounts checks that the nodes that stay count each job once.
