@@ -6,6 +6,7 @@ import (
 	"errors"
 	"log/slog"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/redis/go-redis/v9"
@@ -20,11 +21,16 @@ type Client struct {
 	// cannot be reached, as behind a load balancer.
 	NoDiscovery bool
 
+	// Spread makes the client prefer the nodes in a random order of its own, so that many clients load a cluster evenly.
+	// A queue then has no single order. Set it before the first use.
+	Spread bool
+
 	nodes      nodes
 	isolation  isolation // shared by the workers of this client
 	ttls       queueTTLs
 	answerTime time.Duration // for a reply, after what the broker may wait
-	warn       func()        // names the options without effect, once
+	start      func()        // runs once, at the first use
+	met        atomic.Bool   // a node has answered meetCluster
 
 	warnProgress sync.Once
 }
@@ -39,7 +45,9 @@ func New(o *redis.UniversalOptions) *Client {
 	o = cmp.Or(o, &redis.UniversalOptions{})
 	c := &Client{answerTime: cmp.Or(max(0, o.ReadTimeout), usualAnswerTime)}
 	unused := unusedOptions(o)
-	c.warn = sync.OnceFunc(func() {
+	c.start = sync.OnceFunc(func() {
+		c.nodes.spread = c.Spread
+		c.nodes.log = c.log
 		if len(unused) > 0 {
 			c.log().Warn("disqo: these options of go-redis have no effect", "options", unused)
 		}

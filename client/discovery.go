@@ -13,7 +13,12 @@ import (
 const listTimeout = time.Second
 
 // member is a node that HELLO lists.
-type member struct{ addr, id string }
+type member struct {
+	addr, id string
+	leaving  bool // or failed
+}
+
+const priorityLeaving = "100"
 
 // parseHello reads the reply to HELLO: 1, the ID of the answering node, then the ID, host, port and priority of each node.
 func parseHello(reply []any) (self string, members []member) {
@@ -27,7 +32,7 @@ func parseHello(reply []any) (self string, members []member) {
 			host, _ := f[1].(string)
 			port, _ := f[2].(string)
 			if id != "" && host != "" && port != "" {
-				members = append(members, member{net.JoinHostPort(host, port), id})
+				members = append(members, member{net.JoinHostPort(host, port), id, len(f) > 3 && f[3] == priorityLeaving})
 			}
 		}
 	}
@@ -38,7 +43,9 @@ func parseHello(reply []any) (self string, members []member) {
 func (l *nodes) discover(ctx context.Context, n *node) {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), listTimeout)
 	defer cancel()
+	n.inUse.RLock()
 	reply, err := n.redis.Do(ctx, "HELLO").Slice()
+	n.inUse.RUnlock()
 	if err != nil {
 		return // it is asked again later
 	}
@@ -49,8 +56,9 @@ func (l *nodes) discover(ctx context.Context, n *node) {
 		return
 	}
 	l.list = slices.DeleteFunc(l.list, func(old *node) bool {
+		listed := slices.ContainsFunc(members, func(m member) bool { return m.addr == old.addr && m.id == old.id })
 		// A node lists itself by its local address, which can differ from the one that works for this client.
-		stays := old.configured() || slices.Contains(members, member{old.addr, old.id}) || old.id == self && old.state != avoided
+		stays := old.configured() || listed || old.id == self && old.state != avoided
 		if !stays {
 			_ = old.close()
 		}
@@ -59,6 +67,7 @@ func (l *nodes) discover(ctx context.Context, n *node) {
 	for _, m := range members {
 		l.add(m.addr, m.id)
 	}
+	l.relist(self, members)
 }
 
 // checkIdentity returns an error unless the expected node answers on a new connection. Behind a tunnel or a port mapping, a

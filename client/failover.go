@@ -12,8 +12,16 @@ type request func(context.Context, *node) error
 // try sends a request to one node after another until one answers, or all were tried. The first one may be given. Each has
 // the time limit. Without repeat, it stops when the command may have been executed.
 func (c *Client) try(ctx context.Context, limit time.Duration, repeat bool, first *node, run request) error {
-	c.warn()
-	c.nodes.probeAvoided(ctx)
+	c.start()
+	if err := c.meetCluster(ctx, limit); err != nil {
+		return err
+	}
+	return c.tryInOrder(ctx, limit, repeat, first, run)
+}
+
+// tryInOrder is try with the nodes that are known now.
+func (c *Client) tryInOrder(ctx context.Context, limit time.Duration, repeat bool, first *node, run request) error {
+	c.nodes.startProbes(ctx)
 	var last error
 	var doubt error  // ErrUnanswered, once a node may have executed the command
 	reached := false // a healthy node has replied, so avoided ones are not worth a wait
@@ -92,9 +100,13 @@ func (n candidate) reconnects(err error) bool {
 
 // noteAnswer records that a node works. From time to time it asks the node for the others.
 func (c *Client) noteAnswer(ctx context.Context, n *node) {
-	if c.nodes.answered(n) && !c.NoDiscovery {
+	if !c.nodes.answered(n) {
+		return
+	}
+	if !c.NoDiscovery {
 		c.nodes.discover(ctx, n)
 	}
+	c.nodes.closeIdle()
 }
 
 // noteLost records that a request has failed, so that another node is used.

@@ -28,6 +28,8 @@ func handshakeOf(ctx context.Context) *handshake {
 
 // send runs a request, and marks a failure of its handshake as notExecuted. Only a configured address can refuse a login for good.
 func (n *node) send(ctx context.Context, run request) error {
+	n.inUse.RLock()
+	defer n.inUse.RUnlock()
 	h := &handshake{}
 	err := run(context.WithValue(ctx, handshakeKey{}, h), n)
 	if err == nil || !h.pending.Load() {
@@ -47,7 +49,9 @@ func (n candidate) greet(ctx context.Context, limit time.Duration) error {
 	ctx, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
 	if n.health == avoided { // go-redis would log each failure to connect
+		n.inUse.RLock()
 		o := n.redis.Options()
+		n.inUse.RUnlock()
 		conn, err := o.Dialer(ctx, o.Network, n.addr)
 		if err != nil {
 			return err

@@ -4,6 +4,8 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"hash/maphash"
+	"log/slog"
 	"math/rand/v2"
 	"net"
 	"slices"
@@ -22,6 +24,11 @@ type nodes struct {
 	options   redis.Options
 	hosts     []string      // of the configured addresses
 	greetTime time.Duration // for connecting and greeting, if another node could be tried instead
+	seed      maphash.Seed  // of the ranks
+
+	// These are set at the client's first use.
+	spread bool
+	log    func() *slog.Logger
 
 	open   context.Context // ends with close
 	cancel context.CancelFunc
@@ -34,14 +41,19 @@ type nodes struct {
 type node struct {
 	addr     string
 	id       string // of the node that must answer at a discovered address; "" at a configured one
+	addrRank uint64 // with Spread, among the configured addresses
+	sharing  sharing
+
+	// Each request holds inUse for reading. The pools are replaced under it and nodes.mu. Nobody waits to write, so readers may nest.
+	inUse    sync.RWMutex
 	redis    *redis.Client
 	blocking *redis.Client // for commands that wait, such as GETJOB
-	sharing  sharing
 
 	// For each of newerFields, the Unix time before which GETJOB leaves it out: the node or its leader did not know it.
 	lacksUntil [len(newerFields)]atomic.Int64
 
 	// nodes.mu guards the rest.
+	listed   listing
 	state    health
 	failures int       // in a row
 	probeAt  time.Time // when an avoided node is probed
@@ -62,6 +74,7 @@ const (
 type candidate struct {
 	*node
 	health health
+	place  place
 }
 
 const (
@@ -70,12 +83,13 @@ const (
 	stallFactor    = 3                      // a node that has stalled a call is avoided for so many times as long
 	newsAgain      = 8                      // after so many failures in a row, the user hears of it again
 	usualGreetTime = time.Second
-	probeWait      = 100 * time.Millisecond // how long a call waits for the probe of a configured address
+	probeWait      = 100 * time.Millisecond // how long a call waits for a probe
 )
 
 func (l *nodes) init(o *redis.UniversalOptions) {
 	l.options = connectionOptions(o)
 	l.greetTime = cmp.Or(max(0, o.DialTimeout), usualGreetTime)
+	l.seed = maphash.MakeSeed()
 	l.open, l.cancel = context.WithCancel(context.Background())
 	var addrs []string
 	for _, given := range o.Addrs {
@@ -99,9 +113,14 @@ func (l *nodes) add(addr, id string) {
 	if slices.ContainsFunc(l.list, func(n *node) bool { return n.addr == addr }) {
 		return
 	}
-	n := &node{addr: addr, id: id, sharing: sharing{lanes: map[laneKey]*lane{}}}
+	n := &node{addr: addr, id: id, addrRank: maphash.String(l.seed, addr), sharing: sharing{lanes: map[laneKey]*lane{}}}
+	l.openPools(n)
+	l.list = append(l.list, n)
+}
+
+func (l *nodes) openPools(n *node) {
 	o := l.options
-	o.Addr = addr
+	o.Addr = n.addr
 	o.Dialer = l.dialer(n)
 	o.OnConnect = n.onConnect(o.OnConnect)
 	n.redis = newPool(o)
@@ -110,7 +129,6 @@ func (l *nodes) add(addr, id string) {
 	o.MaxActiveConns = 0
 	o.MinIdleConns = 0
 	n.blocking = newPool(o)
-	l.list = append(l.list, n)
 }
 
 func (n *node) configured() bool { return n.id == "" }
@@ -129,28 +147,52 @@ func (l *nodes) close() error {
 	return errors.Join(errs...)
 }
 
-// inOrder returns first, which may be nil, then the configured nodes, then the discovered ones. Avoided nodes come last.
-func (l *nodes) inOrder(first *node) []candidate {
-	rank := func(n candidate) int {
-		switch {
-		case n.health == avoided && n.configured():
-			return 3
-		case n.health == avoided:
-			return 4
-		case n.node == first:
-			return 0
-		case n.configured():
-			return 1
-		}
-		return 2
+// place says when a node is tried: by its group, then by its rank, then by its position in the list.
+type place struct {
+	group group
+	rank  uint64
+}
+
+type group int
+
+const (
+	requested  group = iota // by the call
+	preferred               // with Spread, the listed nodes that have answered
+	usual                   // configured addresses
+	fallback                // discovered addresses
+	lastResort              // with Spread, the nodes that are leaving
+	avoidedConfigured
+	avoidedDiscovered
+)
+
+// placeOf returns the place of a node in a call that requests first. The caller holds mu.
+func (l *nodes) placeOf(n, first *node) place {
+	switch {
+	case n.state == avoided && n.configured():
+		return place{group: avoidedConfigured}
+	case n.state == avoided:
+		return place{group: avoidedDiscovered}
+	case n == first:
+		return place{group: requested}
+	case l.spread:
+		return n.spreadPlace()
+	case n.configured():
+		return place{group: usual}
 	}
+	return place{group: fallback}
+}
+
+// inOrder returns the nodes in the order in which a call tries them. first may be nil.
+func (l *nodes) inOrder(first *node) []candidate {
 	l.mu.Lock()
 	list := make([]candidate, len(l.list))
 	for i, n := range l.list {
-		list[i] = candidate{n, n.state}
+		list[i] = candidate{n, n.state, l.placeOf(n, first)}
 	}
 	l.mu.Unlock()
-	slices.SortStableFunc(list, func(a, b candidate) int { return rank(a) - rank(b) })
+	slices.SortStableFunc(list, func(a, b candidate) int {
+		return cmp.Or(cmp.Compare(a.place.group, b.place.group), cmp.Compare(a.place.rank, b.place.rank))
+	})
 	return list
 }
 
@@ -196,23 +238,24 @@ func (l *nodes) answered(n *node) (listDue bool) {
 	return listDue
 }
 
-// probeAvoided starts the probes that are due. They run in the background, so that a frozen node stalls no call. It waits a moment
-// for a configured address, so that a client that is rarely used returns there too.
-func (l *nodes) probeAvoided(ctx context.Context) {
+// startProbes starts the probes that are due. They run in the background, so that a frozen node stalls no call. It waits a moment
+// for a configured address, so that a client that is rarely used returns there too, and for the first probe of a favorite.
+func (l *nodes) startProbes(ctx context.Context) {
 	var awaited context.Context
 	l.mu.Lock()
+	favorite := l.untriedFavorite()
 	for _, n := range l.list {
-		due := n.state == avoided && !n.probing && time.Until(n.probeAt) <= 0
-		if !due || len(l.list) == 1 || l.open.Err() != nil {
+		due := n == favorite || n.state == avoided && time.Until(n.probeAt) <= 0
+		if !due || n.probing || len(l.list) == 1 || l.open.Err() != nil {
 			continue
 		}
 		n.probing = true
 		running, done := context.WithCancel(ctx)
 		l.probes.Go(func() {
 			defer done()
-			l.probe(n)
+			l.probe(n, n == favorite)
 		})
-		if n.configured() {
+		if n.configured() || n == favorite {
 			awaited = running
 		}
 	}
@@ -223,10 +266,13 @@ func (l *nodes) probeAvoided(ctx context.Context) {
 }
 
 // probe ends the avoidance of a node if it answers. Its failures still count until it has served a request.
-func (l *nodes) probe(n *node) {
-	err := candidate{n, avoided}.greet(l.open, l.options.DialTimeout)
+func (l *nodes) probe(n *node, favorite bool) {
+	err := candidate{node: n, health: avoided}.greet(l.open, l.options.DialTimeout)
 	if err != nil {
 		l.lost(n, 0)
+		if favorite && l.open.Err() == nil {
+			l.log().Warn("disqo: a listed node does not answer; using another one", "node", n.addr, "error", err)
+		}
 	}
 	l.mu.Lock()
 	defer l.mu.Unlock()

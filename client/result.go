@@ -62,7 +62,8 @@ func (c *Client) WaitResult(ctx context.Context, id string) (Outcome, error) {
 // until the node replies, the client is closed, or the deadline of ctx has come.
 func (n *node) waitJob(ctx context.Context, id string) ([]any, error) {
 	replied := make(chan *redis.Cmd, 1)
-	go func() { replied <- n.blocking.Do(ctx, "WAITJOB", id, pace.Wait.Milliseconds(), "WITHRESULT") }()
+	pool := n.blocking // the goroutine may outlive the request
+	go func() { replied <- pool.Do(ctx, "WAITJOB", id, pace.Wait.Milliseconds(), "WITHRESULT") }()
 	select {
 	case reply := <-replied:
 		if deadline, _ := ctx.Deadline(); reply.Err() != nil && time.Until(deadline) <= 0 {

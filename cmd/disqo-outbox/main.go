@@ -70,6 +70,7 @@ func serve(ctx context.Context, o options, log *slog.Logger) error {
 	broker := client.New(&o.broker)
 	broker.Log = log
 	broker.NoDiscovery = o.noDiscovery
+	broker.Spread = o.spread
 	defer broker.Close()
 	if err := checkBroker(ctx, broker, log); err != nil {
 		return err

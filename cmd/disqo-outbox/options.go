@@ -37,6 +37,7 @@ type options struct {
 	schema      bool
 	version     bool
 	noDiscovery bool
+	spread      bool
 }
 
 // parseOptions returns flag.ErrHelp if it has written the help.
@@ -51,6 +52,7 @@ func parseOptions(args []string, help io.Writer) (o options, err error) {
 	f.BoolVar(&o.schema, "schema", false, "print the SQL that creates the tables, without connecting")
 	f.BoolVar(&o.version, "version", false, "print the version")
 	f.BoolVar(&o.noDiscovery, "no-discovery", false, "use only the nodes in --to, for example behind a load balancer")
+	f.BoolVar(&o.spread, "spread", false, "prefer a random node of the cluster to the first one in --to")
 	login.Flags(f)
 	words, err := broker.Parse(f, args)
 	if errors.Is(err, flag.ErrHelp) {
