@@ -75,17 +75,21 @@ class Client:
     """Speaks to the nodes of a cluster. Threads can share it.
 
     addresses are "host:port". While none of them works, the client uses the other nodes of the
-    cluster, unless discover is False. options are those of redis.Redis for connections: password,
+    cluster, unless discover is False. With spread, it prefers a random node instead, so that many
+    clients use all nodes. options are those of redis.Redis for connections: password,
     username, ssl, ssl_ca_certs and so on. decode_responses applies to execute, pipeline, everywhere
     and subscribe; bodies and results are always bytes. The client connects when it is first used, and
     closes its connections when it is dropped. An empty address or option counts as not given.
     """
 
     @own_errors()
-    def __init__(self, *addresses: str, discover: bool = True, **options: Any) -> None:
+    def __init__(self, *addresses: str, discover: bool = True, spread: bool = False, **options: Any) -> None:
+        if spread not in (True, False, None, ""):
+            raise InvalidValue(f"spread is True or False, not {spread!r}")
         self._options = {name: value for name, value in options.items() if value != ""}
         given = [address for address in map(_stripped, addresses) if address != ""]
-        nodes = self._nodes = Nodes(given or ["127.0.0.1"], self._options, bool(discover) or str(discover) == "")
+        discover = bool(discover) or str(discover) == ""
+        nodes = self._nodes = Nodes(given or ["127.0.0.1"], self._options, discover, bool(spread))
         self._held: Dict[str, List[Optional[Release]]] = {}  # see getjob
         self._survey_at = 0.0  # time.monotonic() from which survey asks the cluster again
         # A reference to self would keep the connections of a dropped client until the garbage collector runs.

@@ -16,6 +16,7 @@ Members = Dict[Tuple[str, int], str]  # the IDs of nodes, by host and port
 
 _HELLO = b"*1\r\n$5\r\nHELLO\r\n"
 _CAPA = b"*3\r\n$6\r\nCLIENT\r\n$4\r\nCAPA\r\n$7\r\nleaving\r\n"
+_HEALTHY = "1"  # the priority in HELLO of a node that is neither silent nor leaving
 _OFF = ("false", "no", "off", "0")  # as a URL says it
 
 
@@ -32,16 +33,20 @@ class Endpoint:
     """The host names for which the certificate at a discovered address may be valid."""
     members: Optional[Members] = None
     """The nodes in the latest reply to HELLO, until Nodes has taken them."""
+    healthy: Members = field(default_factory=dict)
+    """Those of them that have the best priority."""
 
     def note_hello(self, reply: Any) -> bool:
         """Note a reply to HELLO, and return whether the node may be used."""
         try:
             _, own, *rows = reply
             members = {(_text(host), int(port)): _text(id) for id, host, port, *_ in rows if host}
+            good = {_text(row[0]) for row in rows if list(map(_text, row[3:4])) == [_HEALTHY]}
         except (TypeError, ValueError):
             return not self.discovered  # HELLO may be disabled
         if self.discovered and _text(own) != self.id:
             return False
+        self.healthy = {place: id for place, id in members.items() if id in good}
         self.id, self.members = _text(own), members
         return True
 

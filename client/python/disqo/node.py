@@ -123,6 +123,11 @@ class Node:
         """The node's ID, or its address until that is known."""
         return self.endpoint.id or self.address
 
+    @property
+    def is_untried(self) -> bool:
+        """Whether it is a discovered address that has never answered. It may be out of reach, as behind NAT."""
+        return self.endpoint.discovered and not self._heard
+
     def run(self, commands: Sequence[Command], limit: float,
             kept: Optional[List[Release]] = None, greeting_time: Optional[float] = None) -> List[Any]:
         """Send commands in one round trip, and return their replies. Errors are among them.

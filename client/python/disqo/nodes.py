@@ -13,6 +13,7 @@ from urllib.parse import urlsplit
 from .connection import Endpoint
 from .errors import NODE_FAILURES, DisqoError, InvalidValue, Unanswered, Unreachable, broke
 from .node import ANSWER_TIME, Command, Node, Release
+from .ranks import Ranks
 
 log = logging.getLogger("disqo")
 
@@ -36,11 +37,18 @@ class Nodes:
 
     A node that fails is avoided: it is used only if all others fail too. That ends when it answers a probe, which runs
     in a thread of its own. So calls do not wait for the same frozen node again and again.
+
+    With spread, Ranks gives the order. A discovered address must then answer a probe too, before it is preferred.
     """
 
-    def __init__(self, addresses: Iterable[str], options: Dict[str, Any], discover: bool = True) -> None:
+    def __init__(self, addresses: Iterable[str], options: Dict[str, Any], discover: bool = True,
+                 spread: bool = False) -> None:
         self._options = options
         self._discover = discover
+        self._ranks = Ranks() if spread else None
+        self._needs_list = spread and discover  # until a node has answered
+        self._preferred: Optional[Node] = None  # with spread
+        self._tidy_at = 0.0  # time.monotonic() when the idle connections to the other nodes are closed again
         self._pid = os.getpid()
         self._lock = threading.Lock()
         self._closed = False
@@ -62,10 +70,16 @@ class Nodes:
 
         Without repeat, Unanswered ends the search. skip is how many working nodes are passed over at first.
         """
+        if self._needs_list:  # so that even a client's only command goes to its own node
+            self._first(lambda node: self.run(node, [], ANSWER_TIME), True, 0)
+        return self._first(ask, repeat, skip)
+
+    def _first(self, ask: Callable[[Node], T], repeat: bool, skip: int) -> T:
         tried: List[Node] = []
         error: DisqoError = Unreachable("no node is known")
         one_works = False
         self._start_probes()
+        self._close_others()
         while True:
             left = [node for node in self._in_order(skip) if node not in tried]
             if not left or (one_works and left[0].avoided):
@@ -102,15 +116,38 @@ class Nodes:
         return not self._discover and not self._members <= {node.identity for node in self._list}
 
     def _in_order(self, skip: int = 0) -> List[Node]:
-        """Return the configured nodes that work, then the discovered ones, then the avoided ones."""
+        """Return the configured nodes that work, then the discovered ones, then the avoided ones.
+
+        With spread, those that work are in the order of their ranks, but the untried ones come after the others.
+        """
         with self._lock:
             avoided = [n for n in self._list if n.avoided]
             working = [n for n in self._list if not n.avoided]
         failed = {n.identity for n in avoided}
-        working.sort(key=lambda n: (n.endpoint.discovered, n.identity in failed))
+        if self._ranks:
+            working.sort(key=self._ranks.of)
+            working.sort(key=lambda n: n.is_untried)
+        else:
+            working.sort(key=lambda n: (n.endpoint.discovered, n.identity in failed))
         avoided.sort(key=lambda n: (round(n.waited), n.endpoint.discovered))
         skip %= len(working) or 1
         return working[skip:] + working[:skip] + avoided
+
+    def _close_others(self) -> None:
+        """With spread, end the idle connections to all nodes but the preferred one.
+
+        That is repeated from time to time, because a connection may have been in use, or have held a job.
+        """
+        if not self._ranks:
+            return
+        preferred, *others = self._in_order()
+        now = time.monotonic()
+        if preferred is self._preferred and now < self._tidy_at:
+            return
+        self._preferred = preferred
+        self._tidy_at = now + _LIST_AGAIN
+        for node in others:
+            node.close()
 
     def run(self, node: Node, commands: Sequence[Command], limit: float,
             kept: Optional[List[Release]] = None, repeat: bool = True,
@@ -165,7 +202,11 @@ class Nodes:
             log.warning("a node does not answer; it is avoided until it does: %s", error, exc_info=copy.copy(error))
 
     def _start_probes(self) -> None:
-        """Probe the avoided nodes that are due. If all are avoided, the call itself tries them."""
+        """Probe the avoided nodes that are due. If all are avoided, the call itself tries them.
+
+        With spread, the best node is probed too if it is untried. A call waits only for that probe, because the other
+        addresses may be out of reach for good.
+        """
         self.notice_fork()
         now = time.monotonic()
         with self._lock:
@@ -173,15 +214,21 @@ class Nodes:
             if all(n.avoided for n in self._list):
                 return
             due = [n for n in self._list if n.avoided and not n.probing and n.probe_at <= now]
+            if self._ranks:
+                best = min((n for n in self._list if not n.avoided), key=self._ranks.of)
+                if best.is_untried and not best.probing:
+                    due.append(best)
             for node in due:
                 node.probing = True
         for node in due:
             probe = threading.Thread(target=self._probe, args=(node,), name="disqo-probe", daemon=True)
+            waits = not (self._ranks and node.avoided)
             try:
                 probe.start()
             except RuntimeError:  # the interpreter is shutting down, or has no threads left
                 node.probing = False
-            else:
+                continue
+            if waits:
                 probe.join(max(0, now + _PROBE_WAIT - time.monotonic()))
 
     def _probe(self, node: Node) -> None:
@@ -203,6 +250,7 @@ class Nodes:
         now = time.monotonic()
         with self._lock:
             node.failures, node.avoided = 0, False
+            self._needs_list = False
             if not self._discover or self._list_at > now:
                 return
             self._list_at = now + _LIST_AGAIN
@@ -222,6 +270,8 @@ class Nodes:
             return
         with self._lock:
             self._list_at = time.monotonic() + _LIST_AGAIN
+            if self._ranks:
+                self._ranks.healthy = source.endpoint.healthy
             new = dict(members)
             nodes = []
             for node in self._list:
@@ -250,6 +300,8 @@ class Nodes:
             self._lock = threading.Lock()
             for node in self._list:
                 node.forget_connections()
+            if self._ranks:
+                self._ranks.draw()
             self._pid = os.getpid()
 
 
