@@ -16,7 +16,7 @@ final class AvoidMark
 
     private readonly string $path;
 
-    public function __construct(string $address)
+    public function __construct(string $address, private readonly int $seconds = self::SECONDS)
     {
         $user = function_exists('posix_geteuid') ? posix_geteuid() : '';
         $this->path = sys_get_temp_dir() . "/disqo-avoid-$user-" . sha1($address);
@@ -27,7 +27,7 @@ final class AvoidMark
     {
         clearstatcache();
         $setAt = Quietly::run(fn (): mixed => filemtime($this->path));
-        return $setAt === false ? null : max(0, self::SECONDS - abs(time() - $setAt));
+        return $setAt === false ? null : max(0, $this->seconds - abs(time() - $setAt));
     }
 
     public function set(): void

@@ -50,6 +50,8 @@ final class Client
      * @param ?string $name of a worker's connections, without blanks; null: host:pid:script
      * @param bool $discover whether the cluster's other nodes are used while those in $nodes fail
      * @param array<string, string> $discovered from settings(): which of $nodes were discovered, with their ids
+     * @param bool $spread whether a random node is preferred to those in $nodes, so that many clients use all nodes
+     * @param ?string $seed from settings(): with $spread, clients with the same seed prefer the same node
      */
     public function __construct(
         array $nodes = [Address::USUAL],
@@ -61,6 +63,8 @@ final class Client
         ?string $name = null,
         private readonly bool $discover = true,
         array $discovered = [],
+        bool $spread = false,
+        ?string $seed = null,
     ) {
         if ($nodes === []) {
             throw new InvalidArgumentException('disqo: a client needs the address of a node');
@@ -74,7 +78,8 @@ final class Client
         $this->queueSettings = new Settings();
         // It is static, because a cycle would keep the connections of a dropped client open.
         $create = static fn (string $at): Node => new Node($at, $user, $password, $tls, $connectTimeout, $name);
-        $this->nodes = new Nodes(array_values(array_diff($nodes, array_keys($discovered))), $create, $discover);
+        $given = array_values(array_diff($nodes, array_keys($discovered)));
+        $this->nodes = new Nodes($given, $create, $discover, $spread ? new Spread(self::unlessEmpty($seed)) : null);
         $this->nodes->update($nodes, $discovered);
         $this->failover = new Failover($this->nodes, $this->log, $connectTimeout);
     }
@@ -95,7 +100,13 @@ final class Client
             'name' => $this->name,
             'discover' => $this->discover,
             'discovered' => $this->nodes->discovered(),
-        ];
+        ] + ($this->spreads() ? ['spread' => true, 'seed' => $this->nodes->spread->seed()] : []);
+    }
+
+    /** Whether the client has the option spread. */
+    public function spreads(): bool
+    {
+        return $this->nodes->spread !== null;
     }
 
     /**
@@ -377,10 +388,14 @@ final class Client
      */
     public function fetch(array $words, float $limit, bool $held = false, ?string &$done = null): mixed
     {
-        $get = static function (Node $node) use ($words, $limit, $held, &$done): mixed {
+        $nodes = $this->nodes;
+        $get = static function (Node $node) use ($words, $limit, $held, $nodes, &$done): mixed {
             $reply = $node->fetch($words, $limit, $done);
             if ($reply && $held) {
                 $node->setAside();
+                foreach ($nodes->leftFor($node) as $former) {
+                    $former->disconnectAside();
+                }
             }
             return $reply;
         };

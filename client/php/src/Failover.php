@@ -36,8 +36,37 @@ final class Failover
         float $repeatFor = 0.0,
         float $limit = INF,
     ): mixed {
+        if ($this->nodes->needsList) {
+            $this->atFirst(static fn () => null, true, $worker, $repeatFor, $limit);
+        }
+        $this->tryBetterNode($limit);
+        return $this->atFirst($command, $repeat, $worker, $repeatFor, $limit);
+    }
+
+    /** With spread, connects to a node whose rank is better than that of all nodes that are known to work. */
+    private function tryBetterNode(float $limit): void
+    {
+        $node = $this->nodes->dueForTrial();
+        if ($node === null) {
+            return;
+        }
+        try {
+            $this->at($node, static fn () => null, greeting: min($limit, $this->connectTimeout));
+        } catch (DisqoException) {
+            if ($node->timedOut && $limit >= $this->connectTimeout) {
+                $this->nodes->spread->timedOut($node);
+            }
+        }
+    }
+
+    /** @param Closure(Node): mixed $command */
+    private function atFirst(Closure $command, bool $repeat, bool $worker, float $repeatFor, float $limit): mixed
+    {
         $until = $uncertain = $refused = null;
         $nodes = $this->nodes->inOrder();
+        foreach ($this->nodes->leftFor($nodes[0]) as $node) {
+            $node->disconnect();
+        }
         foreach ($nodes as $position => $node) {
             if ($refused !== null && $node->isAvoided() && $node->timedOut) {
                 continue;

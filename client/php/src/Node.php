@@ -34,6 +34,9 @@ final class Node
     /** Whether the last attempt was an ADDJOB that got LEAVING. */
     public bool $leaving = false;
 
+    /** Whether the node has answered, and not failed since. */
+    public bool $works = false;
+
     /** How many times in a row the node did not answer, and how many of those were timeouts. */
     public int $failures = 0;
     public int $timeouts = 0;
@@ -80,6 +83,28 @@ final class Node
     public function isAvoided(): bool
     {
         return $this->notUntil > Clock::now();
+    }
+
+    /** Whether it is a discovered address that is not known to work. */
+    public function needsTrial(): bool
+    {
+        return $this->expectedId !== null && !$this->works;
+    }
+
+    /** Ends the connection that commands use. */
+    public function disconnect(): void
+    {
+        if ($this->connection !== null) {
+            $this->leaveInherited();
+            $this->connection = null;
+        }
+    }
+
+    /** Ends the connection that is set aside. */
+    public function disconnectAside(): void
+    {
+        $this->leaveInherited();
+        $this->aside = null;
     }
 
     /** Makes sure that this process has a connection, and returns whether it is new. A step may take $limit seconds. */

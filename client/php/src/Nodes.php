@@ -20,6 +20,9 @@ final class Nodes
     /** Seconds until a node is asked for the others again: they are added and replaced while a client runs. */
     public const LIST_AGAIN = 10.0;
 
+    /** The priority in HELLO of a node that is neither silent nor leaving. */
+    private const HEALTHY = 1;
+
     /** @var array<string, AvoidMark> the marks that this client has seen or set, by address */
     private array $marks = [];
 
@@ -29,16 +32,22 @@ final class Nodes
     /** Whether the last HELLO named only one node. */
     public bool $alone = false;
 
+    /** Whether the client must hear of the nodes before its first command, to send that to its own node. */
+    public bool $needsList;
+
     /**
      * @param list<string> $given the addresses from the user; these stay in the list
      * @param Closure(string): Node $create
      * @param bool $discover whether the addresses that HELLO names are used
+     * @param ?Spread $spread gives the order; null: the addresses from the user come first
      */
     public function __construct(
         private readonly array $given,
         private readonly Closure $create,
         private readonly bool $discover = true,
+        public readonly ?Spread $spread = null,
     ) {
+        $this->needsList = $discover && $spread !== null;
         $this->update($given);
     }
 
@@ -50,12 +59,17 @@ final class Nodes
         }
         $this->alone = count($hello) === 3;
         $ids = array_intersect($this->discovered(), [$hello[1]]); // the last node of a cluster stays known
-        foreach (array_slice($hello, 2) as [$id, $host, $port]) {
+        $healthy = [];
+        foreach (array_slice($hello, 2) as $row) {
+            [$id, $host, $port] = $row;
             if ($host !== '' && $this->discover && !$this->alone) {
-                $ids[(str_contains($host, ':') ? "[$host]" : $host) . ":$port"] = $id;
+                $address = (str_contains($host, ':') ? "[$host]" : $host) . ":$port";
+                $ids[$address] = $id;
+                $healthy += (int) ($row[3] ?? 0) === self::HEALTHY ? [$address => $id] : [];
             }
         }
         $this->update(array_keys($ids), $ids);
+        $this->spread?->learn($healthy, array_keys(array_diff_key($ids, $healthy)));
     }
 
     /**
@@ -90,14 +104,20 @@ final class Nodes
         return array_filter(array_column($this->list, 'expectedId', 'address'));
     }
 
-    /** @return non-empty-list<Node> the configured nodes, then the discovered ones, then those that are avoided */
+    /**
+     * Returns the configured nodes, then the discovered ones, then those that are avoided. With spread, a discovered
+     * node that works is equal to a configured one, and their ranks decide.
+     *
+     * @return non-empty-list<Node>
+     */
     public function inOrder(): array
     {
         $ranks = [[], [], [], [], [], []];
         $now = Clock::now();
-        foreach ($this->list as $node) {
+        foreach ($this->spread?->sorted($this->list) ?? $this->list as $node) {
             $failure = $node->notUntil <= $now ? 0 : ($node->timedOut ? 2 : 1);
-            $ranks[2 * $failure + (int) ($node->expectedId !== null)][] = $node;
+            $comesLater = $this->spread === null ? $node->expectedId !== null : $node->needsTrial();
+            $ranks[2 * $failure + (int) $comesLater][] = $node;
         }
         return array_merge(...$ranks);
     }
@@ -111,6 +131,18 @@ final class Nodes
     {
         $list = $this->inOrder();
         return array_values(array_filter($list, fn (Node $n): bool => !$n->isAvoided())) ?: [$list[0]];
+    }
+
+    /** With spread, returns the node that would be preferred if it passed a trial. */
+    public function dueForTrial(): ?Node
+    {
+        return $this->spread?->dueForTrial($this->list);
+    }
+
+    /** @return array<Node> with spread, all nodes but one: their connections are not kept */
+    public function leftFor(Node $preferred): array
+    {
+        return $this->spread === null ? [] : array_diff_key($this->list, [$preferred->address => true]);
     }
 
     /** Renews the mark of a node that has timed out before, so that other processes leave the attempt to this one. */
@@ -134,6 +166,7 @@ final class Nodes
             $this->marks[$node->address]->set();
         }
         $node->failures++;
+        $node->works = false;
         $node->notUntil = Clock::now() + $wait;
         $node->listAt = 0.0;
         uasort($this->list, fn (Node $a, Node $b): int => ($a === $node) <=> ($b === $node));
@@ -147,6 +180,8 @@ final class Nodes
         unset($this->marks[$node->address]);
         $node->failures = $node->timeouts = 0;
         $node->notUntil = 0.0;
+        $node->works = true;
+        $this->needsList = false;
         if ($node->listAt > Clock::now()) {
             return false;
         }

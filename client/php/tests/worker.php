@@ -1,6 +1,6 @@
 <?php
 
-/** A worker for the tests. Arguments: node, queues, record, seconds to stop, "held" or nothing. The body of a job says what to do. */
+/** A worker for the tests. Arguments: node, queues, record, seconds to stop, "held" or nothing, and optionally "spread". The body of a job says what to do. */
 
 declare(strict_types=1);
 
@@ -34,6 +34,6 @@ $handle = function (Job $job) use ($record): void {
     Record::add($record, "end $job->body");
 };
 $done = fn (Job $job, float $seconds, ?Throwable $e) => Record::add($record, 'done ' . ($e ? $e::class : 'ok'));
-$client = new Client([$node]);
+$client = new Client([$node], spread: isset($argv[6]));
 (new Worker($client, explode(',', $queues), $handle, (int) $stopTime, done: $done, held: $held !== ''))->run();
 Record::add($record, 'stopped');
