@@ -230,3 +230,29 @@ func TestReplacementsLeaveNoMemoryBehind(t *testing.T) {
 		require.Equal(t, "0", c.Info("memory", "used_memory_finished"))
 	}
 }
+
+// Each call of a burst gets an ID of its own, whether or not its job was stored. The last body of the pipeline wins.
+func TestBurstOfReplacements(t *testing.T) {
+	servertest.Virtual(t, func(t *testing.T) {
+		const calls = 300
+		options := []string{"", "SYNC 1", "REPLICATE 3", "PRIORITY 1 MAXLEN 5", "DELAY 9 MAXDELAY 0"}
+		c := servertest.Cluster(t, 3)[0].Dial(t)
+		var pipeline strings.Builder
+		for i := range calls {
+			fmt.Fprintf(&pipeline, "ADDJOB q %d 0 UNIQUE key REPLACE %s\r\n", i, options[i%len(options)])
+		}
+		c.Send(pipeline.String())
+		var ids []string
+		for range calls {
+			id := strings.Trim(c.Raw(), "+\r\n")
+			require.Regexp(t, "^D-", id)
+			require.NotContains(t, ids, id)
+			ids = append(ids, id)
+		}
+		for _, id := range ids[:calls-1] {
+			require.Contains(t, c.Do("WAITJOB", id, "0"), "gone")
+		}
+		require.Equal(t, strconv.Itoa(calls-1), c.Fields("SHOW", ids[calls-1])["body"])
+		require.Equal(t, ids[calls-1:], fetchIDs(t, c, "q", 10))
+	})
+}

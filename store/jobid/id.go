@@ -63,6 +63,14 @@ func New(hash uint16, rnd [2]uint64, node [4]byte, ttl uint32, atMostOnce bool) 
 	return id
 }
 
+// Ticket returns an id of the same shard that stands for this one where the lower id goes first. Tickets are in the order of their
+// times, and before half of all other ids.
+func (id *ID) Ticket(time uint64) ID {
+	ticket := *id
+	binary.BigEndian.PutUint64(ticket[idRand:], 1<<63|time)
+	return ticket
+}
+
 // Hash returns the hash16 of the job's queue.
 func (id *ID) Hash() uint16 { return binary.BigEndian.Uint16(id[idHash:]) }
 

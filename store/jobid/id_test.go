@@ -86,3 +86,12 @@ func TestEqualSeesEachByte(t *testing.T) {
 		require.False(t, id.IsZero())
 	}
 }
+
+func TestTicketsAreInTheOrderOfTheirTimes(t *testing.T) {
+	high := New(7, [2]uint64{1<<64 - 1, 9}, [4]byte{}, 60, false)
+	low := New(7, [2]uint64{0, 1}, [4]byte{}, 60, false)
+	ticket := high.Ticket(255)
+	require.Negative(t, Compare(ticket, low.Ticket(256)))
+	require.NotEqual(t, ticket, low.Ticket(255))
+	require.Equal(t, high.Hash(), ticket.Hash())
+}

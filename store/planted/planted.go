@@ -105,6 +105,7 @@ const (
 	ForgottenOnlyCopy      // a node that is down is excused although it has the only copy of a job
 	RetriedPredecessor     // a job that REPLACE has displaced returns to its queue
 	EarlyDisplacement      // REPLACE deletes the old job before the new one has its copies
+	EarlySharer            // a REPLACE that shares the turn of a later one is answered before that job has its copies
 	WantedCopies           // a node reports the copies that its jobs should have, not those that exist
 	TrustedSilence         // the last report of a node counts although the node may be confirming jobs alone
 	UnheardReport          // a node that was just cut off confirms the only copy of a job before its peers know the queue
@@ -131,7 +132,7 @@ var names = [numBugs]string{
 	"uncounted try", "purge on arrival", "purged copies",
 	"own clock", "stale body", "stale history", "orphaned lease", "uncounted back-off", "deleting NACK",
 	"blind check", "hasty leaver", "endless wait", "hasty tally", "unnamed silence", "unsent erasure", "forgotten only copy",
-	"retried predecessor", "early displacement", "wanted copies", "trusted silence", "unheard report",
+	"retried predecessor", "early displacement", "early sharer", "wanted copies", "trusted silence", "unheard report",
 	"outlived command", "ignored rival", "low numbers",
 }
 

@@ -75,6 +75,15 @@ func (p proof) search(first uint64) (seed uint64, f *Failure) {
 	return 0, nil
 }
 
+// The strikes of a burst notice an ID that comes before the copies of the job that stands for it.
+func TestPlantedEarlySharer(t *testing.T) {
+	planted.Choose(planted.EarlySharer)
+	defer planted.Choose(planted.None)
+	for _, calls := range bursts {
+		strike{seed: 1, size: 3}.run(t, func(r *trial) { require.ErrorContains(t, r.replaceInBurst(calls), "too few copies") })
+	}
+}
+
 // The report of a failure has the steps that cause it, the history of the job, and the command that repeats it.
 func TestExplain(t *testing.T) {
 	planted.Choose(planted.OneSidedKey)

@@ -44,6 +44,7 @@ func (s *Shard) lowerSync(h jobid.Handle) bool {
 	}
 	c.RequireCopies(sync)
 	s.Queues.ExpectCopies(h, int(sync))
+	s.Claims.noteSync(s.Table.Slot(h).ID(), sync)
 	if s.Table.Observer() != nil {
 		s.Table.Observer().LowersSync(*s.Table.Slot(h).ID(), c.Sync())
 	}

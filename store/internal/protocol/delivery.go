@@ -226,6 +226,11 @@ func (s *Shard) addPlain(now unit.Millis, spec *model.Spec, fx *model.Effects) (
 	return waits, err
 }
 
+// reachesMaxLen reports whether a queue is too long for the MAXLEN of a new job.
+func reachesMaxLen(q *queues.Queue, spec *model.Spec) bool {
+	return spec.MaxLen > 0 && q.IsLive() && q.Len() >= spec.MaxLen
+}
+
 // add creates a job unless its queue refuses it. The caller must serve the queue's waiting consumers.
 func (s *Shard) add(now unit.Millis, spec *model.Spec, fx *model.Effects) (q *queues.Queue, waits bool, err error) {
 	q = s.Queues.Lookup(spec.Queue)
@@ -233,7 +238,7 @@ func (s *Shard) add(now unit.Millis, spec *model.Spec, fx *model.Effects) (q *qu
 		if q.IsSet() && !spec.IsMember() {
 			return nil, false, model.ErrWrongType
 		}
-		if spec.MaxLen > 0 && q.IsLive() && q.Len() >= spec.MaxLen {
+		if reachesMaxLen(q, spec) {
 			return nil, false, model.ErrMaxLen
 		}
 		if q.Pause()&model.PauseIn != 0 && !spec.PrecedesPause() {

@@ -1,6 +1,7 @@
 package protocol
 
 import (
+	"cmp"
 	"maps"
 	"math"
 	"slices"
@@ -48,9 +49,10 @@ import (
 type Claims struct {
 	shard *Shard
 
-	byID  map[jobid.ID]*claim
-	first map[unique.Name]*claim // the first one for each key; the others wait in its next
-	next  unit.Millis            // when one has something to do, at the earliest
+	byID     map[jobid.ID]*claim
+	byTicket map[jobid.ID]*claim    // those with REPLACE that have asked
+	first    map[unique.Name]*claim // the first one for each key; the others wait in its next
+	next     unit.Millis            // when one has something to do, at the earliest
 }
 
 // claim is an ADDJOB that waits until its key is known to be free.
@@ -79,9 +81,17 @@ type claim struct {
 	succession *succession // nil without REPLACE
 }
 
+// wireID returns the id under which other nodes know the claim.
+func (c *claim) wireID() jobid.ID {
+	if c.succession != nil {
+		return c.succession.ticket
+	}
+	return c.spec.ID
+}
+
 // question returns the message of the present round.
 func (c *claim) question() *wire.Claim {
-	return &wire.Claim{ID: c.spec.ID, Round: c.round, Queue: c.spec.Queue, Key: c.name.Text, TakenBy: c.takenBy, Replaces: c.succession != nil}
+	return &wire.Claim{ID: c.wireID(), Round: c.round, Queue: c.spec.Queue, Key: c.name.Text, TakenBy: c.takenBy, Replaces: c.succession != nil}
 }
 
 // nextRound gives the claim another round, which is never 0; see wire.Claim.
@@ -115,7 +125,7 @@ const (
 )
 
 func newClaims(s *Shard) Claims {
-	return Claims{shard: s, byID: map[jobid.ID]*claim{}, first: map[unique.Name]*claim{}, next: model.MaxTime}
+	return Claims{shard: s, byID: map[jobid.ID]*claim{}, byTicket: map[jobid.ID]*claim{}, first: map[unique.Name]*claim{}, next: model.MaxTime}
 }
 
 // has reports whether a job waits for its key.
@@ -123,6 +133,9 @@ func (k *Claims) has(id *jobid.ID) bool {
 	c := k.byID[*id]
 	return c != nil && c.phase <= claimGranted
 }
+
+// waits reports whether the producer of a claim has neither got an answer nor given up.
+func (k *Claims) waits(c *claim) bool { return k.byID[c.spec.ID] == c }
 
 // due returns when tick has something to do, at the earliest.
 func (k *Claims) due() unit.Millis { return k.next }
@@ -153,7 +166,7 @@ func (k *Claims) begin(now unit.Millis, spec *model.Spec, fx *model.Effects) (wa
 	}
 	c := &claim{spec: *spec, name: name, linked: s.Table.View().Responsive()}
 	if spec.Displaces {
-		c.succession = &succession{found: map[jobid.ID]unit.Nanos{}}
+		c.succession = &succession{ticket: spec.ID.Ticket(uint64(s.Table.ToClusterTime(now))), found: map[jobid.ID]unit.Nanos{}}
 	}
 	c.spec.Queue = slices.Clone(spec.Queue)
 	c.spec.Body = slices.Clone(spec.Body)
@@ -195,6 +208,7 @@ func (k *Claims) beginRound(now unit.Millis, c *claim, fx *model.Effects) {
 	}
 	clear(c.copies)
 	if c.succession != nil {
+		k.byTicket[c.wireID()] = c
 		clear(c.succession.found)
 		c.succession.note(s.predecessors(c.name))
 	}
@@ -253,6 +267,9 @@ func (k *Claims) ask(now unit.Millis, c *claim, fx *model.Effects) {
 		c.refreshed = true
 		k.beginRound(now, c, fx)
 	default:
+		if c.succession != nil {
+			k.share(now, c, fx)
+		}
 		c.phase = claimGranted
 		c.due = model.MaxTime
 		fx.Claimed = append(fx.Claimed, model.Claimed{ID: c.spec.ID, Size: c.spec.PutSize(), Reserve: c.spec.Reserve})
@@ -278,7 +295,7 @@ func (k *Claims) postpone(now unit.Millis, c *claim) {
 // drop forgets a claim. The next one for the key goes on.
 func (k *Claims) drop(now unit.Millis, c *claim, fx *model.Effects) {
 	s := k.shard
-	if k.byID[c.spec.ID] == c { // not if its producer has given up
+	if k.waits(c) {
 		s.Table.AccountOther(-c.cost())
 		k.releasePlace(c)
 	}
@@ -288,10 +305,14 @@ func (k *Claims) drop(now unit.Millis, c *claim, fx *model.Effects) {
 		return
 	}
 	delete(k.first, c.name)
+	delete(k.byTicket, c.wireID())
+	for _, sharer := range c.sharers() {
+		sharer.succession.hasShared = true
+	}
 	yields := c.succession != nil && c.succession.contested // or this node could keep a busy key to itself
 	for _, next := range c.next {
 		switch {
-		case k.byID[next.spec.ID] == nil:
+		case !k.waits(next):
 		case yields && k.first[c.name] == nil:
 			k.first[c.name] = next
 			k.wake(next, now+2*claimPause)
@@ -304,6 +325,7 @@ func (k *Claims) drop(now unit.Millis, c *claim, fx *model.Effects) {
 // end tells the producer how its claim ended. If another job has the key, that is also the answer for those that
 // waited for this claim before it asked, unless they need more copies. For later ones it may be too old.
 func (k *Claims) end(now unit.Millis, c *claim, err error, fx *model.Effects) {
+	k.answerSharers(now, c, err, fx)
 	ended := []*claim{c}
 	if _, taken := err.(*model.Taken); taken {
 		for ; c.before > 0 && c.next[0].succession == nil && k.hasEnoughCopies(now, c, &c.next[0].spec); c.before-- {
@@ -312,7 +334,7 @@ func (k *Claims) end(now unit.Millis, c *claim, err error, fx *model.Effects) {
 		}
 	}
 	for _, c := range ended {
-		if k.byID[c.spec.ID] != nil && c.spec.Adder != nil {
+		if k.waits(c) && c.spec.Adder != nil {
 			fx.Added = append(fx.Added, model.Added{Adder: c.spec.Adder, Err: err})
 		}
 		k.drop(now, c, fx)
@@ -362,10 +384,10 @@ func (k *Claims) tick(now unit.Millis, fx *model.Effects) {
 		return
 	}
 	k.next = model.MaxTime
-	for _, id := range slices.SortedFunc(maps.Keys(k.byID), jobid.Compare) { // the same order in each simulation
-		c := k.byID[id]
+	byID := func(a, b *claim) int { return jobid.Compare(a.spec.ID, b.spec.ID) }
+	for _, c := range slices.SortedFunc(maps.Values(k.first), byID) { // the same order in each simulation
 		switch {
-		case c == nil: // it was ended by another one
+		case !k.waits(c): // it was ended by another one
 		case c.due > now:
 			k.next = min(k.next, c.due)
 		case c.phase == claimAsks:
@@ -443,14 +465,14 @@ func (c *claim) goesBefore(other jobid.ID) bool {
 	if c == nil || c.phase == claimPaused {
 		return false
 	}
-	return c.phase >= claimGranted || jobid.Compare(c.spec.ID, other) < 0
+	return c.phase >= claimGranted || jobid.Compare(c.wireID(), other) < 0
 }
 
 // onClaimed is called when another node has answered.
 //
 // Invariant: a claim is decided only by the answers of one round, one from each linked node.
 func (k *Claims) onClaimed(now unit.Millis, from nodeset.Node, m *wire.Claimed, fx *model.Effects) {
-	c := k.byID[m.ID]
+	c := cmp.Or(k.byTicket[m.ID], k.byID[m.ID])
 	if c == nil || c.round != m.Round || !c.waiting.Has(from) {
 		return
 	}

@@ -25,13 +25,22 @@ import (
 // It guarantees that the latest job survives. A claim displaces only jobs that it has found before it added its own, so two jobs never
 // displace each other, however late a message is. A node that misses the last round keeps a predecessor, and then both jobs may run.
 //
+// The claim asks under a ticket instead of its job's id, so that the older of two claims goes first. With random ids, a claim that has
+// drawn a high one would lose to each newcomer for as long as the key is busy.
+//
 // A displaced job has lost its key. Its consumer may still acknowledge it, but wherever it would return or die, it is deleted.
 
 // succession is what a claim with REPLACE has besides.
 type succession struct {
+	ticket    jobid.ID                // the claim's id in messages
 	found     map[jobid.ID]unit.Nanos // the predecessors, each with its wire.Predecessor.Created
 	outcome   error                   // of the wait for copies
 	contested bool                    // another node has been told to wait
+
+	// See key_sharing.go.
+	sharers   int    // so many claims at the front of claim.next wait for this job instead of their own
+	sync      uint16 // the copies that the job waits for
+	hasShared bool   // the claim was a sharer in a turn that has failed
 }
 
 const (

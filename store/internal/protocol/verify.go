@@ -105,6 +105,11 @@ func (k *Claims) verify() error {
 			return table.Broken("the first claim for %q is gone", name)
 		}
 	}
+	for ticket, c := range k.byTicket {
+		if k.first[c.name] != c {
+			return table.Broken("the claim with the ticket %s is gone", ticket)
+		}
+	}
 	return nil
 }
 

@@ -44,10 +44,10 @@ func (n *Node) Block(queue string) *Waiter {
 
 // addClaimed adds the jobs whose keys are free.
 func (n *Node) addClaimed() {
-	claimed := n.Fx.Claimed
-	n.Fx.Claimed = nil
-	for i := range claimed {
-		n.S.Claims.AddJob(n.Mesh.Now, &claimed[i].ID, nil, &n.Fx)
+	for len(n.Fx.Claimed) > 0 {
+		id := n.Fx.Claimed[0].ID
+		n.Fx.Claimed = n.Fx.Claimed[1:]
+		n.S.Claims.AddJob(n.Mesh.Now, &id, nil, &n.Fx)
 	}
 }
 
