@@ -30,14 +30,15 @@ from .celery_admission import Admission
 from .celery_outbox import Step
 from .celery_rates import Rates
 from .celery_running import progress as progress, raise_if_cancelled as raise_if_cancelled  # noqa: F401  for tasks
-from .client import SECONDS_MAX, Client
+from .client import Client
 from .consume import Fetcher, Subscription, weakly
 from .errors import NODE_FAILURES, Action, QueueFull, Unanswered, action, code
 from .held import Held
 from .inbox import Inbox
 from .keys import explain_replace
 from .leases import Leases, repeats
-from .message import USUAL_PRIORITY, decode, is_reply, one_call_key, options, priority, seconds_until
+from .lifetime import Lifetime, lifetime_of
+from .message import USUAL_PRIORITY, decode, is_reply, is_result, one_call_key, options, priority, seconds_until
 from .node import ANSWER_TIME, KEEPALIVE_TIME
 from .nodes import DEFAULT_PORT
 from .options import of_client, warn_of_ignored, without_empty
@@ -49,6 +50,7 @@ from .worker import Job, jobs_of
 log = logging.getLogger("disqo")
 
 _ADD_TIME = 5.0  # seconds in which the broker must have the copies of a job
+_MOVE_TIME = 1.0  # seconds for which basic_get waits for a job that it has seen at some node
 _KEY = "disqo_key"  # the property of a message that could not be published
 _HEARTBEAT = "worker.heartbeat"  # the routing key of the event that a worker sends every two seconds
 
@@ -106,6 +108,8 @@ class Channel(Routing, virtual.Channel):  # type: ignore[misc]
         warn_of_ignored(given, self.from_transport_options, self.retry)
         self._inbox: Inbox = connection.inbox
         self.identity: bytes = connection.identity
+        self._spread: bool = connection.spread
+        self._ordered_client: Client = connection.ordered_disqo
         self._fetch_time = min(float(connection.polling_interval or 1), KEEPALIVE_TIME)
         self._rates = Rates()
         self._turns = Turns(self._client, self._prefix, self.queue_order_strategy, self._priority)
@@ -118,6 +122,9 @@ class Channel(Routing, virtual.Channel):  # type: ignore[misc]
 
     def _priority(self, message: Dict[str, Any]) -> int:
         return priority(message, self.priority_steps, self.highest_first)
+
+    def _lifetime(self, settings: Dict[str, Any]) -> Lifetime:
+        return lifetime_of(settings, self._spread)
 
     def basic_publish(
             self, message: Dict[str, Any], exchange: str, routing_key: str, **kwargs: Any) -> Any:
@@ -184,14 +191,16 @@ class Channel(Routing, virtual.Channel):  # type: ignore[misc]
         settings = {} if is_reply(message) else self._client.settings(self._prefix + queue)
         # RETRY 0 would lose the prefetched tasks of a worker that stops.
         retry = self.retry if self._retry_is_given else settings.get("retry") or self.retry
-        ttl = settings.get("ttl", SECONDS_MAX)
+        # Of a task's states, rpc:// keeps the one that it gets last. So they are not spread, which would reorder them.
+        spread = self._spread and not is_result(message)
+        client = self._client if spread else self._ordered_client
         level = USUAL_PRIORITY if in_order else self._priority(message)
         keying = celery_keys.keying(message["properties"])
-        words = options(message, retry, level, key, self.keep, ttl, delayed=not in_order, followup=followup,
-                        own_key=keying.words)
+        words = options(message, retry, level, key, self.keep, lifetime_of(settings, spread), delayed=not in_order,
+                        followup=followup, own_key=keying.words)
         repeat = followup or bool(self.retry_on_timeout)
         try:
-            reply = self._client._add_jobs(
+            reply = client._add_jobs(
                 [("ADDJOB", self._prefix + queue, dumps(message), int(_ADD_TIME * 1000), *words)], followup,
                 limit=self.socket_timeout or _ADD_TIME + ANSWER_TIME, repeat=repeat)[0]
         except Unanswered as e:
@@ -238,7 +247,8 @@ class Channel(Routing, virtual.Channel):  # type: ignore[misc]
 
     def _get(self, queue: str, timeout: Optional[float] = None) -> Dict[str, Any]:
         while True:
-            jobs = jobs_of(self._client.getjob([self._prefix + queue], 1, 0, self.held, tries=True, kicks=True))
+            seconds = _MOVE_TIME if self._spread and self._has_job(queue) else 0
+            jobs = jobs_of(self._client.getjob([self._prefix + queue], 1, seconds, self.held, tries=True, kicks=True))
             if not jobs:
                 raise queues.Empty
             # A program that polls sets its own pace. rpc:// requeues a result each time that it looks at it.
@@ -247,6 +257,17 @@ class Channel(Routing, virtual.Channel):  # type: ignore[misc]
                 self.qos.pass_on(jobs[0].delivery)
                 self.qos.started(jobs[0].delivery)
                 return message
+
+    def _has_job(self, queue: str) -> bool:
+        """Whether any node has a job of a queue. Without command-scope cluster, GETJOB NOHANG looks only at one.
+
+        Ask before GETJOB: that makes other nodes send their jobs, and no node shows a job that is on its way.
+        """
+        def shows_job(answer: Optional[List[Any]]) -> bool:
+            return bool(answer and answer[0] and isinstance(answer[0], list))
+
+        peek = ("QPEEK", self._prefix + queue, 1)
+        return shows_job(self._client.pipeline([(*peek, "LOCAL")])) or any(map(shows_job, self._client.survey(*peek)))
 
     def _hold(self, job: Job, queue: str, tries: int) -> Optional[Dict[str, Any]]:
         """Keep a job, and return its message. If it has none, bury it. A job with only steps left ends here too."""
@@ -271,7 +292,7 @@ class Channel(Routing, virtual.Channel):  # type: ignore[misc]
     def _add_again(self, job: Job) -> None:
         """Add a job with RETRY 0 that has not started, since NACK cannot give it back."""
         message = decode(job.body)
-        words = options(message, 0, self._priority(message), job.id, self.keep)
+        words = options(message, 0, self._priority(message), job.id, self.keep, self._lifetime({}))
         reply = self._client._add_jobs(
             [("ADDJOB", job.queue, job.body, int(_ADD_TIME * 1000), *words, "REPLICATE", 1)], followup=True,
             limit=_ADD_TIME + ANSWER_TIME, repeat=True)[0]
@@ -308,7 +329,8 @@ class Channel(Routing, virtual.Channel):  # type: ignore[misc]
         bcast also reaches nodes that are away, but neither waits for other nodes nor counts their jobs.
         """
         command = ("QPURGE", self._prefix + queue, "STATE", "queued")
-        answers = self._client.everywhere([(*command, "LOCAL")])
+        delayed = ("STATE", "delayed") if self._spread else ()  # otherwise the leader has them, and bcast counts them
+        answers = self._client.everywhere([(*command, *delayed, "LOCAL")])
         counts = [answer[0] for answer in answers if answer and isinstance(answer[0], int)]
         return sum(counts) + int(self._execute(*command, "STATE", "delayed", "bcast"))
 
@@ -454,6 +476,8 @@ class Transport(virtual.Transport):  # type: ignore[misc]
         super().__init__(client, **kwargs)
         addresses, settings = _addresses(client), of_client(client, self.tls)
         self.disqo = _shared_client(addresses, settings)
+        self.spread = bool(settings.pop("spread", False))
+        self.ordered_disqo = _shared_client(addresses, settings) if self.spread else self.disqo
         self.leases = Leases(self.disqo)
         vhost = (client.virtual_host or "").strip("/")
         self.prefix = (f"{vhost}:" if vhost else "") + (client.transport_options.get("global_keyprefix") or "")

@@ -11,7 +11,6 @@ from kombu.utils.json import dumps
 
 from . import celery_retries
 from .celery_outbox import Step, may_pass
-from .client import SECONDS_MAX
 from .errors import DisqoError
 from .node import Command
 from .reasons import shorten, trace_of, with_trace
@@ -45,7 +44,7 @@ def carry(channel: Any, tag: str, message: Dict[str, Any], steps: List[Step], fa
         return ("NACK", "DELAY", _RERUN_PAUSE, "FREE", *(place if may_pass(refusal) else []))
 
     seconds = min(1 + rounds // _ROUNDS_PER_SECOND, _PAUSE_MAX)
-    ttl = min(seconds + settings.get("ttl", SECONDS_MAX), SECONDS_MAX)  # the steps must not expire while they wait
+    ttl = channel._lifetime(settings).ttl(seconds)  # the steps must not expire while they wait
     channel.qos.finish(tag, "NACK", "DELAY", seconds, "TTL", ttl, "FREE", *place,
                        "BODY", dumps({**message, "properties": properties}), otherwise=unchanged)
 

@@ -256,8 +256,9 @@ class _Delivery:
             self._give_back(counted, 0, self._times(attempt), as_new_job)
 
     def _times(self, attempt: Attempt) -> Command:
-        seconds = _delay(attempt)
-        return ("DELAY", seconds, "TTL", min(seconds + self._settings.get("ttl", SECONDS_MAX), SECONDS_MAX))
+        lifetime = self._channel._lifetime(self._settings)
+        seconds = lifetime.delay(_delay(attempt))
+        return ("DELAY", seconds, "TTL", lifetime.ttl(seconds))
 
     def _set_priority(self, message: Dict[str, Any]) -> Any:
         priority = self._channel._priority(message)

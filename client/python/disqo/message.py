@@ -8,7 +8,8 @@ from typing import Any, Dict, List, Optional, Sequence, Union
 
 from kombu.utils.json import loads
 
-from .client import SECONDS_MAX, USUAL_TTL
+from .client import USUAL_TTL
+from .lifetime import Lifetime
 
 USUAL_PRIORITY = 1024
 GROUP = "MessageGroupId"  # the property with the group of a message, as in kombu's transport for SQS
@@ -25,12 +26,12 @@ def one_call_key() -> str:
 
 
 def options(message: Dict[str, Any], retry: int, priority: int, key: str = "",
-            keep: Optional[float] = None, ttl: int = SECONDS_MAX, delayed: bool = True,
+            keep: Optional[float] = None, lifetime: Lifetime = Lifetime(), delayed: bool = True,
             followup: bool = False, own_key: Optional[Sequence[Union[str, bytes, int]]] = None,
             ) -> List[Union[str, bytes, int]]:
     """Return the options of ADDJOB for a message.
 
-    The job is queued in the last second before its eta, and its ttl counts from then. The worker of
+    The job is queued in the last second before its eta, and its lifetime counts from then. The worker of
     Celery waits for the rest, or for the whole time if the job is not delayed.
 
     Its expiration is not the job's TTL: a worker must get an expired task to mark it as revoked,
@@ -43,9 +44,9 @@ def options(message: Dict[str, Any], retry: int, priority: int, key: str = "",
     """
     reply = is_reply(message)
     delay = 0 if reply else max(0, int(seconds_until(message["headers"].get("eta"))))
-    words: List[Union[str, bytes, int]] = ["RETRY", retry, "TTL", USUAL_TTL if reply else min(delay + ttl, SECONDS_MAX)]
+    words: List[Union[str, bytes, int]] = ["RETRY", retry, "TTL", USUAL_TTL if reply else lifetime.ttl(delay)]
     if delay > 0 and delayed:
-        words += ["DELAY", min(delay, SECONDS_MAX - 1)]
+        words += ["DELAY", lifetime.delay(delay)]
     if priority != USUAL_PRIORITY:
         words += ["PRIORITY", priority]
     if own_key:
@@ -93,8 +94,14 @@ def is_reply(message: Dict[str, Any]) -> bool:
     properties = message["properties"]
     if is_reply_exchange(properties["delivery_info"].get("exchange") or ""):
         return True
+    return is_result(message) and properties.get("delivery_mode") == _TRANSIENT
+
+
+def is_result(message: Dict[str, Any]) -> bool:
+    """Whether it is a state or a result of a task, for rpc://."""
+    properties = message["properties"]
     is_task = "task" in message["headers"] or "reply_to" in properties
-    return not is_task and "correlation_id" in properties and properties.get("delivery_mode") == _TRANSIENT
+    return not is_task and "correlation_id" in properties
 
 
 def seconds_until(eta: Any) -> float:

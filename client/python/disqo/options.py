@@ -10,7 +10,7 @@ log = logging.getLogger("disqo")
 
 _OF_CONNECTIONS = (
     "socket_timeout", "socket_connect_timeout", "socket_keepalive", "socket_keepalive_options", "client_name",
-    "discover")
+    "discover", "spread")
 
 # kombu reads these itself. The broker always confirms a message.
 _OF_KOMBU = (

@@ -11,7 +11,7 @@ app = Celery("tasks")
 app.conf.update(
     broker_url=os.environ.get("BROKER", "disqo://127.0.0.1:7711"),
     broker_transport_options={
-        "retry": int(os.environ.get("RETRY", "60")), "held": "HELD" in os.environ},
+        "retry": int(os.environ.get("RETRY", "60")), "held": "HELD" in os.environ, "spread": "SPREAD" in os.environ},
     result_backend="rpc://",
     worker_cancel_long_running_tasks_on_connection_loss="CANCEL" in os.environ,
     worker_prefetch_multiplier=1,
@@ -40,6 +40,11 @@ def again(self: Any) -> str:
     if self.request.retries < 2:
         raise self.retry(countdown=1)
     return "third"
+
+
+@app.task(acks_late=True, bind=True)
+def postponed(self: Any, seconds: int) -> None:
+    raise self.retry(countdown=seconds)
 
 
 @app.task(autoretry_for=(ValueError,), max_retries=2, default_retry_delay=0, bind=True)
