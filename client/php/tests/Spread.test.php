@@ -6,13 +6,19 @@ declare(strict_types=1);
 
 use Disqo\AvoidMark;
 use Disqo\Client;
+use Disqo\Laravel\DisqoQueue;
 use Disqo\Tests\Broker;
 use Disqo\Tests\Check;
 use Disqo\Tests\Lines;
 use Disqo\Tests\Process;
 use Disqo\Tests\Record;
 use Disqo\Tests\Scripted;
+use Disqo\Tests\Task;
 use Psr\Log\NullLogger;
+
+$app = require __DIR__ . '/laravel.php';
+$connect = fn (Broker $node, array $more = []): DisqoQueue =>
+    $app($more + ['nodes' => $node->address, 'spread' => true])->make('queue')->connection();
 
 $nodeOf = fn (Client $client): string => $client->call(['HELLO'])[1];
 $set = function (array $values): array {
@@ -132,5 +138,42 @@ return [
         } finally {
             $mark->clear();
         }
+    },
+
+    'Laravel sends a TTL of 100 years, unless the user has set one' => function () use ($connect): void {
+        [$broker] = Broker::cluster(1);
+        $years = fn (string $id): int => (int) round($broker->show($id, 'ttl') / (365 * 86400));
+        $push = fn (array $more, string $queue, int $delay = 0): string =>
+            $connect($broker, $more)->pushRaw('{"job":"a","data":[]}', $queue, ['delay' => $delay]);
+        $broker->do('QSET', 'ordered', 'TTL', Client::LONGEST_TTL);
+        Check::same([100, 100, 100, 2, 136, 136, 136], array_map($years, [
+            $push([], 'q'), $push([], 'q', 50 * 365 * 86400), $push([], 'q', Client::LONGEST_TTL),
+            $push(['ttl' => 365 * 86400], 'q', 365 * 86400),
+            $push(['ttl' => Client::LONGEST_TTL], 'own'), $push([], 'ordered'), $push(['spread' => ''], 'unset'),
+        ]));
+        $job = $connect($broker)->pop('q');
+        $job->release(50 * 365 * 86400);
+        Check::same(100, $years($job->getJobId()));
+        Check::throws(InvalidArgumentException::class, fn () => $connect($broker, ['spread' => 'sometimes']));
+    },
+
+    'Laravel counts, clears and runs the jobs of all nodes' => function () use ($connect): void {
+        $nodes = Broker::cluster(4);
+        $record = new Record();
+        $fill = function (int $delay) use ($nodes, $connect, $record): void {
+            foreach ($nodes as $i => $node) {
+                $connect($node, ['discover' => false])->later($delay, new Task($record->file, "$i", failures: 1, tries: 2));
+            }
+        };
+        array_map($fill, [0, 600]);
+        Check::same([1, 1, 1, 1], array_map(fn (Broker $node): int => $node->do('QLEN', 'default', 'LOCAL'), $nodes));
+        $queue = $connect($nodes[0]);
+        Check::until('all jobs are counted', fn (): bool => [$queue->size(), $queue->delayedSize()] === [8, 4]);
+        Check::same(8, $queue->clear('default'));
+        Check::until('no job is left', fn (): bool => $queue->size() === 0);
+        $fill(0);
+        $settings = json_encode(['nodes' => $nodes[0]->address, 'spread' => true]);
+        $worker = Process::php('laravel-worker.php', "{$nodes[0]->folder}/workers", $settings, 'default');
+        Check::until('all jobs are done', fn (): bool => count(preg_grep('/^end/', $record->lines())) === 4);
     },
 ];

@@ -50,6 +50,7 @@ final class DisqoConnector implements ConnectorInterface
             tls: $config['tls'],
             log: $this->log,
             discover: filter_var($config['discover'] ?? true, FILTER_VALIDATE_BOOL),
+            spread: self::spread($config['spread']),
         );
         $database = (int) $config['database'];
         return new DisqoQueue(
@@ -76,6 +77,12 @@ final class DisqoConnector implements ConnectorInterface
     private static function emptyOnes(array $config): array
     {
         return array_fill_keys(array_diff(array_keys($config, '', true), ['prefix', 'password']), null);
+    }
+
+    private static function spread(mixed $setting): bool
+    {
+        return filter_var($setting ?? false, FILTER_VALIDATE_BOOL, FILTER_NULL_ON_FAILURE)
+            ?? throw new InvalidArgumentException('disqo: the setting spread (DISQO_SPREAD) must be true or false');
     }
 
     /** Returns the setting keep in seconds, 0 if it is not set. */

@@ -255,7 +255,15 @@ final class DisqoQueue extends Queue implements QueueContract, ClearableQueue
     /** Deletes all jobs of a queue, also those that are delayed or being done. */
     public function clear($queue): int
     {
-        return $this->client->call(['QPURGE', $this->getQueue($queue), 'bcast']);
+        $purge = ['QPURGE', $this->getQueue($queue)];
+        if (!$this->client->spreads()) {
+            return $this->client->call([...$purge, 'bcast']);
+        }
+        // bcast counts the copies at one node. With STATE, each node deletes and counts the jobs that it owns.
+        $ofOwner = [...$purge, 'STATE', 'queued', 'STATE', 'active', 'STATE', 'dead', 'LOCAL'];
+        $counts = $this->client->atEachNode(fn (Closure $call): int => $call($ofOwner));
+        $this->client->call([...$purge, 'bcast']);
+        return array_sum($counts);
     }
 
     /** Returns the name of a queue in the broker: after Queue::forward(), and with the prefix. */

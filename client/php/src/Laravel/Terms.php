@@ -12,6 +12,9 @@ final class Terms
     /** Seconds, if neither the connection nor the queue has a value. */
     private const RETRY = 60;
 
+    /** The longest TTL with the option spread: 100 years. One near LONGEST_TTL would give the queue to the leader. */
+    private const SPREAD_TTL = 3153600000;
+
     /**
      * @param ?int $retryAfter seconds until another worker gets a job if its worker was lost
      * @param ?int $ttl seconds that a job is kept after it was due, or after its retryUntil
@@ -28,9 +31,10 @@ final class Terms
     /** @return array<string, int|string|null> options of Client::add() */
     public function of(string $queue, string $payload, int $delay): array
     {
-        $delay = max(0, min($delay, Client::LONGEST_TTL - Client::USUAL_TTL));
         $ttl = $this->ttl($queue);
-        if ($ttl < Client::LONGEST_TTL) {
+        $longest = $ttl > self::SPREAD_TTL ? Client::LONGEST_TTL : $this->longestTtl(); // a user may want the leader
+        $delay = max(0, min($delay, $longest - Client::USUAL_TTL));
+        if ($ttl < $longest) {
             $retryUntil = (int) (json_decode($payload, true)['retryUntil'] ?? 0);
             $ttl += max($delay, $retryUntil - time());
         }
@@ -39,7 +43,7 @@ final class Terms
         return [
             'delay' => $delay,
             'retry' => max(1, $retry), // 0 would mean at most once, which loses a released job
-            'ttl' => (int) min($ttl, Client::LONGEST_TTL),
+            'ttl' => (int) min($ttl, $longest),
             'keep' => $this->keep ?: null,
             'maxTries' => isset($settings['maxtries']) && self::limitsItsTries($payload) ? 0 : null,
             'group' => Groups::ofPayload($payload),
@@ -76,6 +80,11 @@ final class Terms
 
     private function ttl(string $queue): int
     {
-        return $this->ttl ?? $this->client->queueSettings($queue)['ttl'] ?? Client::LONGEST_TTL;
+        return $this->ttl ?? $this->client->queueSettings($queue)['ttl'] ?? $this->longestTtl();
+    }
+
+    private function longestTtl(): int
+    {
+        return $this->client->spreads() ? self::SPREAD_TTL : Client::LONGEST_TTL;
     }
 }

@@ -8,6 +8,7 @@ return [
     'driver' => 'disqo',
     'nodes' => env('DISQO_NODES', '127.0.0.1:7711'), // host:port, separated by commas
     'discover' => env('DISQO_DISCOVER', true), // whether the cluster's other nodes are used while these fail
+    'spread' => env('DISQO_SPREAD', false), // whether each process prefers a random node, and jobs use all nodes
     'user' => env('DISQO_USER'),
     'password' => env('DISQO_PASSWORD'),
     'tls' => null, // PHP's SSL context options, [] for the usual ones
