@@ -22,11 +22,12 @@ type listing struct {
 
 func (s listing) serves() bool { return s.id != "" && !s.leaving }
 
-// relist notes which addresses lead to members. self has answered at an address that it may not list. The caller holds mu.
+// relist notes which addresses lead to members. self lists itself by its local address, so the address at which the others
+// have listed it still counts. The caller holds mu.
 func (l *nodes) relist(self string, members []member) {
 	for _, n := range l.list {
 		i := slices.IndexFunc(members, func(m member) bool { return m.addr == n.addr })
-		if i < 0 && n.id == self {
+		if i < 0 && n.listed.id == self {
 			i = slices.IndexFunc(members, func(m member) bool { return m.id == self })
 		}
 		n.listed = listing{}
