@@ -25,6 +25,8 @@ export interface ClientOptions {
   tls?: boolean | ConnectionOptions;
   /** false restricts the client to `addresses`. Use it if the nodes' own addresses cannot be reached. */
   discover?: boolean;
+  /** true makes the client prefer the nodes in a random order of its own, so that many clients load a cluster evenly. */
+  spread?: boolean;
   /** The name of the connections, which the broker shows as a job's worker. The default is host:pid:program. */
   name?: string;
   /** The default is `console`. */
@@ -54,6 +56,7 @@ const CHECKS: Record<keyof ClientOptions, Check> = {
   password: text,
   tls: must('true, false or an object', (value) => typeof value === 'boolean' || (typeof value === 'object' && value !== null)),
   discover: flag,
+  spread: flag,
   name: text,
   log: logger,
 };
@@ -82,7 +85,7 @@ export class Client {
     const given = options.addresses?.filter((address) => address.trim() !== '') ?? [];
     const addresses = (given.length > 0 ? given : ['127.0.0.1']).map(parseAddress);
     this.log = guardedLog(options.log ?? console);
-    this.nodes = new Nodes(addresses, options, options.discover ?? true, this.log);
+    this.nodes = new Nodes(addresses, options, { discovers: options.discover ?? true, spreads: options.spread ?? false }, this.log);
     this.producer = new Producer(this.nodes);
     this.waiting = new Waiting(this.nodes);
   }

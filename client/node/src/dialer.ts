@@ -46,7 +46,7 @@ export class Dialer {
   private readonly commands: Word[][] = [];
   private readonly helloIndex: number;
   private readonly open = new Set<Connection>();
-  private closed = false;
+  closed = false;
 
   /** @param hosts Those of the configured addresses. */
   constructor(login: Login, private readonly hosts: string[]) {

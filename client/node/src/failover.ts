@@ -21,9 +21,14 @@ export interface Policy {
 
 /**
  * Sends a request to one node after another, until one answers or all have failed. The first attempt begins at once, so calls keep their
- * order. The error is an UnansweredError if the command may have been executed.
+ * order. With spread, the first calls wait together for the list of nodes. The error is
+ * an UnansweredError if the command may have been executed.
  */
 export async function failover<T>(nodes: Nodes, policy: Policy, request: Request<T>): Promise<T> {
+  const meeting = nodes.meet();
+  if (meeting) {
+    await meeting;
+  }
   const route = new Route(nodes, policy);
   for (;;) {
     const node = route.begin();

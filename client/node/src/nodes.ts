@@ -2,20 +2,36 @@ import { Address, Dialer, formatAddress, Login } from './dialer';
 import { listOf } from './fields';
 import type { Log } from './log';
 import { Node } from './node';
+import { Ranks } from './ranks';
 import type { Reply } from './resp';
-import { now } from './time';
+import { now, within } from './time';
 
 const LIST_AGAIN_MS = 10_000; // nodes are added and replaced while a client runs
 const NODES_MAX = 1000;
 const NEWS_AGAIN = 8; // after so many failures in a row, the user hears of a node again
+const FIRST_LIST_MS = 1000; // with spread, for which the first calls wait for the list
+const FIRST_PROBE_MS = 100; // and then for the best node, which may be unreachable
+
+/** The options `discover` and `spread`. */
+export interface Choice {
+  discovers: boolean;
+  spreads: boolean;
+}
 
 /** The nodes of a cluster: it discovers them, avoids those that fail, and says in which order to try them. */
 export class Nodes {
   private list: Node[] = [];
   private readonly dialer: Dialer;
   private readonly probing = new Set<Node>();
+  private readonly discovers: boolean;
+  private readonly ranks?: Ranks; // only with spread
+  private meeting?: Promise<void>;
+  private met: boolean;
 
-  constructor(addresses: Address[], login: Login, private readonly discovers: boolean, private readonly log: Log) {
+  constructor(addresses: Address[], login: Login, { discovers, spreads }: Choice, private readonly log: Log) {
+    this.discovers = discovers;
+    this.ranks = spreads ? new Ranks() : undefined;
+    this.met = !spreads || !discovers;
     this.dialer = new Dialer(login, addresses.map(({ host }) => host));
     addresses.forEach((address) => this.add(address));
   }
@@ -24,14 +40,31 @@ export class Nodes {
     return this.list.filter((node) => node.configured).length;
   }
 
-  /** Returns `first`, then the configured nodes, then the discovered ones. Avoided nodes come last, and are probed when that is due. */
+  /** With spread, it learns the list before the first command, so that short-lived clients use all nodes too. It never rejects. */
+  meet(): Promise<void> | undefined {
+    if (this.met) {
+      return undefined;
+    }
+    this.meeting ??= within(FIRST_LIST_MS, this.inOrder()[0].probe())
+      .then(() => within(FIRST_PROBE_MS, this.probeFavorite()))
+      .then(() => { this.met = true; });
+    return this.meeting;
+  }
+
+  /**
+   * Returns `first`, then the configured nodes, then the discovered ones; with spread, their ranks decide instead. Avoided nodes come last,
+   * and are probed when that is due.
+   */
   inOrder(first?: Node): Node[] {
     const rank = (node: Node): number => {
       if (node.health === 'avoided') {
-        return node.configured ? 3 : 4;
+        return node.configured ? 5 : 6;
       }
       if (node === first) {
         return 0;
+      }
+      if (this.ranks) {
+        return 1 + this.ranks.of(node);
       }
       return node.configured ? 1 : 2;
     };
@@ -39,6 +72,7 @@ export class Nodes {
       return this.list;
     }
     this.list.filter((node) => node.health === 'avoided').forEach((node) => this.probeIfDue(node));
+    void this.probeFavorite();
     return [...this.list].sort((a, b) => rank(a) - rank(b));
   }
 
@@ -71,6 +105,25 @@ export class Nodes {
     return this.dialer.close();
   }
 
+  /** With spread, it greets the best node if that has never answered. No call goes there before, because it may be unreachable. */
+  private async probeFavorite(): Promise<void> {
+    const node = this.ranks?.untriedFavorite(this.list);
+    if (!node || this.probing.has(node)) {
+      return;
+    }
+    this.probing.add(node);
+    const answers = await node.probe().catch(() => false);
+    this.probing.delete(node);
+    if (node.health !== 'unused' || this.dialer.closed) {
+      return;
+    }
+    if (answers) {
+      this.answered(node);
+    } else {
+      this.lost(node, new Error(`${node.name} is listed, but cannot be reached`), 0);
+    }
+  }
+
   private probeIfDue(node: Node): void {
     if (node.greetAt > now() || this.probing.has(node)) {
       return;
@@ -99,13 +152,13 @@ export class Nodes {
     }
   }
 
-  /** Replaces the discovered nodes with those in a reply to HELLO: 1, the ID of the answering node, then each node's ID, host and port. */
+  /** Replaces the discovered nodes with those in a reply to HELLO: 1, the ID of the answering node, then each node's ID, host, port and priority. */
   private discover([, self, ...rows]: Reply[]): void {
     if (!this.discovers || rows.length === 0) {
       return;
     }
     const members = rows.slice(0, NODES_MAX).map(listOf)
-      .map(([id, host, port]) => ({ id: String(id ?? ''), host: String(host ?? ''), port: Number(String(port)) }))
+      .map(([id, host, port, priority]) => ({ id: String(id ?? ''), host: String(host ?? ''), port: Number(String(port)), priority: String(priority) }))
       .filter(({ id, host, port }) => id && host && Number.isInteger(port) && port > 0 && port <= 65_535);
     const stays = (node: Node): boolean => {
       // A node lists itself by its local address, which can differ from the one that works for this client.
@@ -115,5 +168,6 @@ export class Nodes {
     this.list.filter((node) => !stays(node)).forEach((node) => node.disconnect());
     this.list = this.list.filter(stays);
     members.forEach((member) => this.add(member));
+    this.ranks?.relist(String(self), members, this.list);
   }
 }
