@@ -24,13 +24,11 @@ module Disqo
 
     # Whether the URL allows discovery.
     # @rbs () -> bool
-    def discover?
-      values = @urls.filter_map { |url| URI.decode_www_form(url.query.to_s).to_h["discover"] }
-      wrong = (values - ["true", "false", ""]).first
-      raise ArgumentError, "discover is true or false, not #{wrong.inspect}" if wrong
+    def discover? = !flags("discover").include?("false")
 
-      !values.include?("false")
-    end
+    # Whether the URL asks for spreading over the nodes.
+    # @rbs () -> bool
+    def spread? = flags("spread").include?("true")
 
     # Returns the node for an entry of HELLO, unless its address is configured or unusable.
     # @rbs (String, String, Integer) -> Node?
@@ -44,6 +42,16 @@ module Disqo
     end
 
     private
+
+    # Returns the values that the addresses give to an option.
+    # @rbs (String) -> Array[String]
+    def flags(name)
+      values = @urls.filter_map { |url| URI.decode_www_form(url.query.to_s).to_h[name] }
+      wrong = (values - ["true", "false", ""]).first
+      raise ArgumentError, "#{name} is true or false, not #{wrong.inspect}" if wrong
+
+      values
+    end
 
     # @rbs (String) -> URI::Generic
     def parse(text)

@@ -29,11 +29,16 @@ module Disqo
     # password and TLS (disqos://) are those of the first one. The other options are those of Redis.new.
     #
     # With discover: false, or ?discover=false after an address, the client uses no other addresses than these.
+    # With spread: true, or ?spread=true, it prefers the nodes in a random order of its own, so that many clients load a
+    # cluster evenly. A queue then has no single order.
     #
     # Without an address, it uses DISQO_URL. An empty address or option is one that is not set.
-    def initialize(url = nil, logger: Logger.new($stderr), discover: true, **redis)
+    def initialize(url = nil, logger: Logger.new($stderr), discover: true, spread: false, **redis)
+      spread = Options.value(spread)
+      raise ArgumentError, "spread is true or false, not #{spread.inspect}" unless [true, false, nil].include?(spread)
+
       @url = Options.value(url) || Options.url || DEFAULT_URL
-      @nodes = Nodes.new(@url, Options.given(redis), discover: discover)
+      @nodes = Nodes.new(@url, Options.given(redis), logger, discover: discover, spread: spread)
       @router = Router.new(@nodes, logger)
       @logger = logger
       @settings = Settings.new(self)
@@ -221,6 +226,10 @@ module Disqo
 
     # Whether the client was made with this address.
     def url?(url) = url == @url
+
+    # Whether the client spreads over the nodes.
+    # @rbs () -> bool
+    def spread? = @nodes.spread?
 
     def close = @nodes.close
 

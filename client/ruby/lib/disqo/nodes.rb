@@ -2,6 +2,7 @@
 
 require_relative "addresses"
 require_relative "node"
+require_relative "ranks"
 
 module Disqo
   # Nodes is the list of the cluster's nodes, in the order in which they are tried. It is safe for concurrent use.
@@ -17,19 +18,26 @@ module Disqo
     PROBE_LIMIT = 2    # seconds for the reply to a probe
     PROBE_POLL = 0.01  # seconds between two looks at the running probes
     SILENT_PAUSE_MAX = 60 # seconds for which a node that keeps timing out is avoided
-    private_constant :PROBE_LIMIT, :PROBE_POLL, :SILENT_PAUSE_MAX
+    FIRST_PROBE_WAIT = 0.1 # seconds for which a call with spread waits for the first answer of its best node
+    private_constant :PROBE_LIMIT, :PROBE_POLL, :SILENT_PAUSE_MAX, :FIRST_PROBE_WAIT
 
     # What is known about a node: failures in a row, when it may be used again, when it is asked for the others,
     # whether it is in doubt, and the thread of its last probe.
     State = Struct.new(:node, :failures, :not_before, :list_at, :in_doubt, :probe)
 
     # Takes what Client.new takes.
-    def initialize(urls, options, discover: true)
+    def initialize(urls, options, logger, discover: true, spread: false)
       @addresses = Addresses.new(urls, options, DEFAULT_PORT)
       @discover = discover && @addresses.discover?
+      @ranks = (Ranks.new if @addresses.spread? || spread)
+      @met = !@discover # whether a client with spread has asked for its first list
+      @logger = logger
       @mutex = Mutex.new
       @states = @addresses.configured.map { |node| State.new(node, 0, 0, 0, false) }
     end
+
+    # @rbs () -> bool
+    def spread? = !@ranks.nil?
 
     # The nodes that may be used now. If there are none, the one whose turn is next.
     def usable
@@ -48,6 +56,7 @@ module Disqo
 
     # Yields the nodes that a call should try, until the block breaks off. It yields none if all stay in doubt.
     def each_candidate(&block)
+      approach if @ranks
       first = @mutex.synchronize { favorite }
       yield first.node if first
       states = @mutex.synchronize { trusted }
@@ -57,7 +66,10 @@ module Disqo
 
     # The node that a call should try first, or nil if all are in doubt.
     # @rbs () -> Node?
-    def first_candidate = @mutex.synchronize { (favorite || trusted.first)&.node }
+    def first_candidate
+      approach if @ranks
+      @mutex.synchronize { (favorite || trusted.first)&.node }
+    end
 
     # Notes that a node has failed, and moves it to the end. It is silent if it timed out. Returns whether that is news.
     def lost(node, silent: false)
@@ -88,6 +100,7 @@ module Disqo
         state.list_at = Timing.now + LIST_AGAIN if state.list_at <= Timing.now
       end
       list(node, limit) if due && @discover
+      close_idle(node) if due && @ranks
     end
 
     def size = @mutex.synchronize { @states.size }
@@ -98,16 +111,46 @@ module Disqo
 
     def state(node) = @states.find { |s| s.node.equal?(node) }
 
-    # The states of the nodes that may be used now, with the configured ones first.
+    # The states of the nodes that may be used now, the best first.
     def ready
       now = Timing.now
-      configured, discovered = @states.select { |s| s.not_before <= now && !s.in_doubt }.partition { _1.node.id.nil? }
-      configured + discovered
+      states = @states.select { |s| s.not_before <= now && !s.in_doubt }
+      @ranks ? states.sort_by { |s| @ranks.of(s.node) } : states.partition { |s| s.node.id.nil? }.flatten(1)
     end
 
     # While no node has failed, the best one is known without a ranking.
     def favorite
-      @states.find { |s| s.node.id.nil? } if @states.all? { |s| s.failures.zero? }
+      return unless @states.all? { |s| s.failures.zero? }
+
+      @ranks ? ready.first : @states.find { |s| s.node.id.nil? }
+    end
+
+    # With spread: learns the list before the first command, and probes the best node if it has never answered. A call
+    # waits only a moment for that, because the address may be unreachable.
+    # @rbs () -> void
+    def approach
+      unless @met
+        @met = true
+        list(usable.first, LIST_LIMIT)
+      end
+      @mutex.synchronize { untried_favorite&.then { |s| start_probe(s) } }&.join(FIRST_PROBE_WAIT)
+    end
+
+    # @rbs () -> State?
+    def untried_favorite
+      untried = @states.select { |s| s.in_doubt && s.failures.zero? && @ranks.serves?(s.node) }
+      best = untried.min_by { |s| @ranks.of(s.node) } or return
+      present = ready.first
+      best unless present && @ranks.of(present.node) <= @ranks.of(best.node)
+    end
+
+    # With spread: closes the idle connections to the nodes that the client has left.
+    # @rbs (Node) -> void
+    def close_idle(used)
+      @mutex.synchronize do
+        left = @states.select { |s| s.list_at <= Timing.now && !s.node.equal?(used) } - ready.first(1)
+        left.each { |s| s.node.close }
+      end
     end
 
     # Returns the states of the nodes that are not in doubt, the best first. It starts the probes that are due.
@@ -146,9 +189,12 @@ module Disqo
     end
 
     def probe(state)
-      return lost(state.node) unless answers?(state.node)
+      return @mutex.synchronize { state.in_doubt = false } if answers?(state.node)
 
-      @mutex.synchronize { state.in_doubt = false }
+      lost(state.node)
+      return unless @ranks && state.failures == 1
+
+      @logger.warn("disqo: the listed node #{state.node.address} does not answer, so another one is used")
     end
 
     def answers?(node)
@@ -164,7 +210,11 @@ module Disqo
       return unless reply.is_a?(Array)
 
       named = reply.drop(2).filter_map { |id, host, port| @addresses.discovered(id, host, port.to_i) }
-      @mutex.synchronize { keep(named) }
+      @mutex.synchronize do
+        named << node if @ranks && state(node) # it may list itself by an address that this client cannot reach
+        keep(named)
+        @ranks&.relist(reply[1], reply.drop(2), @states.map(&:node))
+      end
     rescue Error
       nil # it is asked again later
     end

@@ -5,7 +5,8 @@ module Disqo
   module Timing
     FIRST_PAUSE = 0.1
     TTL_MAX = (2**32) - 1 # the most that the broker takes for TTL, RETRY and DELAY
-    USUAL_TTL = 86_400    # what the broker gives if the producer says nothing
+    SPREAD_TTL = 3_153_600_000 # 100 years; a TTL near TTL_MAX gives its queue to the leader
+    USUAL_TTL = 86_400 # what the broker gives if the producer says nothing
 
     module_function
 

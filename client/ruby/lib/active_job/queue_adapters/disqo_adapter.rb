@@ -191,7 +191,7 @@ module ActiveJob
         data = job.serialize
         queue = job.queue_name
         settings = @client.settings(queue)
-        options = options(job, delay_until(time), settings)
+        options = options(job, time, settings)
         options[:group] = data[Disqo::MessageGroup::KEY] || options[:group]
         maxtries = @options.fetch(:maxtries) { MAXTRIES unless settings.key?("maxtries") }
         notes = { "maxtries" => maxtries || 0 }
@@ -212,12 +212,21 @@ module ActiveJob
         [queue, JSON.generate(data), options.merge(delay: 0, priority: nil)]
       end
 
-      def delay_until(time) = [time ? time - Time.now.to_f : 0, @options[:delay].to_f].max.clamp(0, TTL_MAX - KEPT).ceil
+      def delay_until(time) = [time ? time - Time.now.to_f : 0, @options[:delay].to_f].max
+
+      # Returns the delay and the TTL of a job. With spread, they stay below the TTL that gives a queue to the leader,
+      # unless the user has asked for more.
+      # @rbs (Float?, Numeric?) -> [Integer, Numeric]
+      def lifetime(time, ttl)
+        longest = @client.spread? && ttl.to_f <= Disqo::Timing::SPREAD_TTL ? Disqo::Timing::SPREAD_TTL : TTL_MAX
+        delay = delay_until(time).clamp(0, longest - KEPT).ceil
+        [delay, [delay + (ttl || longest), longest].min]
+      end
 
       # Jobs of other backends do not expire, so ours get the longest TTL unless their queue has one. RETRY 0 of a queue
       # is not followed: it would lose the jobs of a worker that stops.
-      def options(job, delay, settings)
-        ttl = [delay + (@options[:ttl] || settings["ttl"] || TTL_MAX), TTL_MAX].min
+      def options(job, time, settings)
+        delay, ttl = lifetime(time, @options[:ttl] || settings["ttl"])
         { retry: settings["retry"]&.nonzero? || RETRY, **@options, maxtries: maxtries(settings),
           delay: delay, ttl: ttl, priority: priority(job) }
       end
