@@ -75,6 +75,7 @@ type settings struct {
 	Password   string   `json:"password"`
 	CA         string   `json:"ca"` // PEM file; if it is set, the driver uses TLS and verifies the name
 	Discover   bool     `json:"discover"`
+	Spread     bool     `json:"spread"`
 	Queues     []string `json:"queues"` // jobs are added to the first
 	RoundRobin bool     `json:"round_robin"`
 	Handlers   int      `json:"handlers"`   // PHP always has one

@@ -22,7 +22,7 @@ app.conf.update(
     task_default_queue=FLEET["queues"][0],
     broker_use_ssl={"ssl_ca_certs": FLEET["ca"]} if FLEET["ca"] else False,
     broker_transport_options={
-        "retry": FLEET["retry"], "discover": FLEET["discover"],
+        "retry": FLEET["retry"], "discover": FLEET["discover"], "spread": FLEET["spread"],
         "queue_order_strategy": "round_robin" if FLEET["round_robin"] else "priority"})
 
 

@@ -11,7 +11,8 @@ const { Client, Postpone, UnansweredError, Worker } = require('disqo');
 const fleet = JSON.parse(process.env.FLEET);
 const [queue] = fleet.queues;
 const tls = fleet.ca ? { ca: fs.readFileSync(fleet.ca) } : false;
-const client = new Client({ addresses: fleet.nodes, username: fleet.user, password: fleet.password, discover: fleet.discover, tls });
+const { discover, spread } = fleet;
+const client = new Client({ addresses: fleet.nodes, username: fleet.user, password: fleet.password, discover, spread, tls });
 
 const calls = {
   find: ({ key }) => client.find(queue, key),

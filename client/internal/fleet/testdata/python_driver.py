@@ -20,7 +20,8 @@ QUEUE = FLEET["queues"][0]
 TLS = {"ssl": True, "ssl_ca_certs": FLEET["ca"]} if FLEET["ca"] else {}
 
 client = disqo.Client(
-    *FLEET["nodes"], username=FLEET["user"], password=FLEET["password"] or None, discover=FLEET["discover"], **TLS)
+    *FLEET["nodes"], username=FLEET["user"], password=FLEET["password"] or None, discover=FLEET["discover"],
+    spread=FLEET["spread"], **TLS)
 
 
 def add(body: str, key: str = "", **options: Any) -> None:

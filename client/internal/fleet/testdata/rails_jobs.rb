@@ -3,7 +3,7 @@
 require_relative "ruby_actions"
 require "active_job/queue_adapters/disqo_adapter"
 
-client = Fleet.client("?discover=#{Fleet::SETTINGS[:discover]}")
+client = Fleet.client("?discover=#{Fleet::SETTINGS[:discover]}&spread=#{Fleet::SETTINGS[:spread]}")
 ActiveJob::Base.queue_adapter = ActiveJob::QueueAdapters::DisqoAdapter.new(client, **Fleet::JOB_OPTIONS)
 ActiveJob::Base.logger = Logger.new(nil)
 

@@ -5,7 +5,7 @@
 require_relative "ruby_actions"
 
 settings = Fleet::SETTINGS
-client = Fleet.client(discover: settings[:discover])
+client = Fleet.client(**settings.slice(:discover, :spread))
 
 if ARGV.first == "add"
   Fleet.produce do |request|

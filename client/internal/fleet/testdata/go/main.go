@@ -23,7 +23,7 @@ import (
 type settings struct {
 	Nodes, Queues      []string
 	User, Password, CA string
-	Discover           bool
+	Discover, Spread   bool
 	RoundRobin         bool `json:"round_robin"`
 	Handlers, MaxTries int
 	StopTime           float64 `json:"stop_time"`
@@ -43,6 +43,7 @@ func main() {
 	}
 	c := client.New(o)
 	c.NoDiscovery = !s.Discover
+	c.Spread = s.Spread
 	if os.Args[1] == "add" {
 		produce(c, s)
 		return

@@ -21,5 +21,6 @@ $settings['client'] = [
     'password' => $settings['password'] ?: null,
     'tls' => $settings['ca'] === '' ? null : ['cafile' => $settings['ca']],
     'discover' => $settings['discover'],
+    'spread' => $settings['spread'],
 ];
 return $settings;
