@@ -5,6 +5,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/redis/go-redis/v9"
 	"github.com/stretchr/testify/require"
 )
 
@@ -19,4 +20,18 @@ func TestNodeIsAskedForOthersEveryTenSeconds(t *testing.T) {
 		require.True(t, l.answered(&n))
 		require.False(t, l.answered(&n))
 	})
+}
+
+// Behind NAT, a node lists itself by another address than the one that it announces.
+func TestNodeKeepsItsRankAtItsAnnouncedAddress(t *testing.T) {
+	l := nodes{spread: true}
+	l.init(&redis.UniversalOptions{Addrs: []string{"announced:7711"}})
+	defer func() { require.NoError(t, l.close()) }()
+	announced := l.list[0]
+	l.answered(announced)
+	l.relist("other", []member{{addr: "announced:7711", id: "own"}})
+	l.add("local:7711", "own")
+	l.relist("own", []member{{addr: "local:7711", id: "own"}})
+	require.Nil(t, l.untriedFavorite())
+	require.Equal(t, preferred, l.inOrder(nil)[0].place.group)
 }

@@ -80,6 +80,23 @@ func TestSpread(t *testing.T) {
 	})
 }
 
+// The announced addresses never answer, as behind a firewall.
+func TestSpreadWithUnreachableNodes(t *testing.T) {
+	t.Parallel()
+	firewall := startProxy(t, startNode(t).Addr)
+	firewall.setRule(always(".", fault{withhold: true, silence: true}))
+	nodes := startCluster(t, "--advertise-port", portOf(firewall.addr))
+	newScenario(t, allDrivers, nodes[0]).step("work", func(_ *testing.T, a *app) {
+		const count = 20
+		a.Spread = true
+		a.work()
+		for i := range count {
+			a.add(fmt.Sprint("ok ", i))
+		}
+		a.awaitDone(count)
+	})
+}
+
 // cover starts clients until each node has one.
 func (a *spreadApp) cover(nodes []*node, start func() *spreadClient) {
 	locate := a.locator(nodes)
