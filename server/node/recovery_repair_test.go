@@ -111,3 +111,22 @@ func TestReturningNodeGetsItsCopiesSoon(t *testing.T) {
 		}
 	}
 }
+
+// The check after a new link copies nothing, so it need not keep the slow pace of the copies, unless that link is busy.
+func TestCheckOfCopiesIsFastOnIdleLinks(t *testing.T) {
+	t.Parallel()
+	c := nodetest.NewCluster(t, 2)
+	c.Run(5 * time.Second)
+	owner := c.Nodes[0]
+	owner.AddBacklog(50_000, 1, 2, 300)
+	check := func() unit.Millis {
+		began := c.Now
+		c.Nodes[1].Resets++
+		c.Run(200 * time.Millisecond)
+		c.RunUntil(func() bool { return len(owner.Recovery.Unfinished()) == 0 })
+		return c.Now - began
+	}
+	require.Less(t, check(), unit.Millis(500))
+	c.Nodes[1].Unread = 1 << 20
+	require.Greater(t, check(), unit.Millis(1000))
+}

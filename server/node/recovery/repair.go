@@ -17,6 +17,7 @@ import (
 const (
 	repairBatch   = 256         // positions that are visited before the shard's lock is released for a moment
 	repairPerTurn = 16          // batches of one upkeep
+	checkPerTurn  = 256         // while they make no copies, and no link is delayed
 	lostAfter     = time.Minute // see SetRepair
 	repairRate    = 20 << 20
 )
@@ -43,7 +44,7 @@ func (rc *Recovery) repairCopies() {
 	share := max(1, rc.repairRate.Load()*clock.UpkeepEvery.Milliseconds()/1000)
 	left := min(share, rc.repairLeft+share)
 	defer func() { rc.repairLeft = left }()
-	for turns := repairPerTurn; turns > 0 && left > 0; turns-- {
+	for batches := 0; batches < checkPerTurn && left > 0; batches++ {
 		lowest := math.MaxInt
 		at := -1
 		for i := range rc.shards.All() {
@@ -54,8 +55,7 @@ func (rc *Recovery) repairCopies() {
 				}
 			})
 		}
-		mustWait := at >= 0 && lowest > 0 && rc.peers.LinksAreFull()
-		if at < 0 || mustWait {
+		if at < 0 || rc.repairMustWait(lowest, batches) {
 			return
 		}
 		err := rc.shards.Apply(rc.shards.All()[at], shards.ForJobs(repairBatch), &shards.AOFPos{}, func(s *store.Shard, now unit.Millis, fx *model.Effects) {
@@ -68,4 +68,12 @@ func (rc *Recovery) repairCopies() {
 			return // the AOF has no space: try again at the next upkeep
 		}
 	}
+}
+
+// repairMustWait reports whether an upkeep ends after some batches. level is that of the next one; see Repair.Level.
+func (rc *Recovery) repairMustWait(level, batches int) bool {
+	if level > 0 {
+		return batches >= repairPerTurn || rc.peers.LinksAreFull()
+	}
+	return batches >= repairPerTurn && rc.peers.AreDelayed(rc.peers.View().Available())
 }
