@@ -28,8 +28,9 @@ const (
 	typeHello byte = 1 + iota // introduces a node: the first frame in each direction
 	typePing                  // number u64; from the dialling node also: used memory u64, its limit u64, in bytes, optional flags u8. The pong repeats the payload
 	typePong
-	typeClose // reason for closing the link: text
-	typeRenew // to the dialling node: continue over a new connection
+	typeClose  // reason for closing the link: text
+	typeRenew  // to the dialling node: continue over a new connection
+	typeDetour // from the node that was dialled: the number u64 of its latest ping; see link_large.go
 )
 
 var castagnoli = crc32.MakeTable(crc32.Castagnoli)

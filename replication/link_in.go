@@ -1,6 +1,7 @@
 package replication
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -209,6 +210,7 @@ func (in *inboundLink) receive() error {
 		err := in.deliverFrames()
 		if p != nil {
 			p.recordInbound(l.o.Now())
+			err = cmp.Or(err, in.answerDetour(p))
 		}
 		if err != nil {
 			l.sendCloseReason(in.nc, err)

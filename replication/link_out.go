@@ -2,6 +2,7 @@ package replication
 
 import (
 	"context"
+	"encoding/binary"
 	"encoding/hex"
 	"errors"
 	"fmt"
@@ -96,6 +97,7 @@ func (p *peer) exchangeHellos(nc net.Conn, out *outbox) (*link, error) {
 	}
 	k.boot = other.Boot
 	p.recordReply(time.Since(began))
+	out.noteRoundTrip(time.Since(began))
 	return k, nil
 }
 
@@ -245,6 +247,10 @@ func (k *link) readReplies() error {
 			}
 		case typeClose:
 			return closeError(f.payload)
+		case typeDetour:
+			if len(f.payload) >= pingSize {
+				k.peer.detour.Store(binary.LittleEndian.Uint64(f.payload))
+			}
 		case typeRenew:
 			k.out.retireConn()
 		case typeHello, typePing:

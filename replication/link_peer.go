@@ -41,6 +41,9 @@ type peer struct {
 	inboundAt    atomic.Int64         // ms: when the peer's own link last brought something
 	uncounted    atomic.Bool          // the last reply is no answer yet; changed under mu
 
+	inbound atomic.Pointer[inboundLink] // the latest link of the peer; may be nil
+	detour  atomic.Uint64               // the number of its ping that has taken the detour and is unanswered; 0: none
+
 	mu              sync.Mutex
 	unansweredSince unit.Millis // ms: oldest ping or dial without an answer, 0 if there is none
 	lastReply       unit.Millis // ms: last pong or hello; see recordReply

@@ -95,6 +95,9 @@ func (p *peer) ping(now unit.Millis) {
 		return
 	}
 	p.pingTime = time.Now()
+	if k.out.carriesLarge() {
+		p.sendDetour(p.pingNumber)
+	}
 	if p.unansweredSince == 0 {
 		p.unansweredSince = now
 	}

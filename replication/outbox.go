@@ -31,7 +31,7 @@ const (
 // outbox holds what waits to be sent on one link. If the link is renewed, the outbox outlives the connection. Callers
 // copy frames into it with post. One goroutine runs commit. Another one, the writer, calls take and sent.
 type outbox struct {
-	maxBytes int64              // limit of bytes; a single post to an empty outbox may exceed it
+	maxBytes int64              // limit of bytes, without large frames; a single post to an empty outbox may exceed it
 	now      func() unit.Millis // ms
 
 	onFail func() // called when err is set, while mu is held; may be nil
@@ -46,6 +46,7 @@ type outbox struct {
 	batching     batching
 	window       window
 	bytes        int64 // in all lanes and with the writer
+	large        int64 // the part of bytes that counts as large frames
 	conn         connState
 	writing      bool        // the writer has unsent frames
 	writingSince unit.Millis // ms: when the oldest of these frames was posted
@@ -79,7 +80,11 @@ func (o *outbox) admit(frames []byte) bool {
 	if o.draining {
 		return false
 	}
-	if o.err == nil && o.bytes > 0 && o.bytes+int64(len(frames)) > o.maxBytes {
+	room := o.maxBytes - (o.bytes - o.large)
+	if len(frames) >= largeFrame {
+		room = largeOutboxTimes*o.maxBytes - o.bytes
+	}
+	if o.err == nil && o.bytes > 0 && int64(len(frames)) > room {
 		o.failLocked(fmt.Errorf("%w: %d bytes and %d more", errOverflow, o.bytes, len(frames)))
 	}
 	return o.err == nil
@@ -94,21 +99,30 @@ func (o *outbox) postPing(frame []byte) bool {
 		return false
 	}
 	o.release(o.enqueue(frame, nil))
+	if o.window.carriesLarge() { // no receipt may have followed it yet
+		o.askForReceipt(laneFree)
+	}
 	return true
 }
 
 // enqueue adds frames to a lane, and returns which. The caller holds mu.
-func (o *outbox) enqueue(frames []byte, w LogWait) (to int) {
+func (o *outbox) enqueue(frames []byte, wait LogWait) (to int) {
 	to = laneFree
-	if w != nil {
+	if wait != nil {
 		to = laneLogged
-		o.wait = w
+		o.wait = wait
 	}
 	o.bytes += int64(len(frames))
 	o.lanes[to].add(frames, o.now)
-	o.window.posted += int64(len(frames))
-	if o.window.posted >= o.window.nextReceipt {
-		o.askForReceipt()
+	w := &o.window
+	w.posted += int64(len(frames))
+	if len(frames) >= largeFrame {
+		o.large += int64(len(frames))
+		w.largeEnd = w.posted
+		o.useWindow(to)
+	}
+	if w.posted >= w.nextReceipt {
+		o.askForReceipt(to)
 	}
 	return to
 }
@@ -184,6 +198,7 @@ func (o *outbox) sent(out *lane) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	o.bytes -= int64(n)
+	o.large = min(o.large, o.bytes)
 	o.writing = !out.empty()
 	o.writingSince = out.since()
 	if o.bytes == 0 {

@@ -6,11 +6,11 @@ import (
 	"time"
 )
 
-// hasCapacity reports whether the outbox is less than half full.
+// hasCapacity reports whether the outbox is less than half full. Large frames do not count.
 func (o *outbox) hasCapacity() bool {
 	o.mu.Lock()
 	defer o.mu.Unlock()
-	return o.err == nil && o.bytes < o.maxBytes/2
+	return o.err == nil && o.bytes-o.large < o.maxBytes/2
 }
 
 // size returns how many bytes wait to be sent or are being sent.
@@ -20,7 +20,7 @@ func (o *outbox) size() int64 {
 	return o.bytes
 }
 
-// checkAge fails the outbox if a frame has waited for longer than maxAge.
+// checkAge fails the outbox if a frame has waited for longer than maxAge. The time behind a large frame does not count.
 func (o *outbox) checkAge(maxAge time.Duration) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
@@ -28,13 +28,14 @@ func (o *outbox) checkAge(maxAge time.Duration) {
 		return
 	}
 	now := o.now()
-	oldest := now
+	if o.window.carriesLarge() {
+		o.window.largeAt = now
+	}
+	oldest := min(now, o.lanes[laneFree].since(), o.lanes[laneReady].since())
 	if o.writing {
-		oldest = o.writingSince
+		oldest = min(oldest, o.writingSince)
 	}
-	for i := range o.lanes {
-		oldest = min(oldest, o.lanes[i].since())
-	}
+	oldest = min(max(oldest, o.window.largeAt), o.lanes[laneLogged].since(), o.lanes[laneHeld].since())
 	if age := time.Duration(now-oldest) * time.Millisecond; age > maxAge {
 		o.failLocked(fmt.Errorf("%w: %d bytes since %v", errOverflow, o.bytes, age))
 	}

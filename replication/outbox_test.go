@@ -56,6 +56,10 @@ func TestLaneIsAStream(t *testing.T) {
 		want = append(want, b...)
 		require.True(t, o.post(b, nil))
 		frames += 2
+		if len(b) >= largeFrame { // a receipt follows
+			want = append(want, numberFrame(typePing, receiptFlag|uint64(o.window.posted))...)
+			frames++
+		}
 	}
 	out, ok := o.take()
 	require.True(t, ok)

@@ -3,6 +3,7 @@ package replication
 import (
 	"encoding/binary"
 	"math"
+	"time"
 
 	"github.com/disqo/disqo/store/unit"
 )
@@ -17,10 +18,12 @@ const (
 	receiptEvery = 32 << 10  // bytes
 	minWindow    = 128 << 10 // bytes
 
+	receiptsPerWindow = 64 // a fast link needs fewer receipts for its bytes, and each costs a write
+
 	// The window has the bytes of the present period and of the one before, so bulk delays a ping by less than a second.
 	windowPeriod = 400 // ms
-	// A link is delayed if more than this fraction of the window is unread. A new frame then waits for 50 to 100 ms.
-	delayedShare = 8
+	// A link is delayed if a new frame would wait for about so long, besides the round trip.
+	delayedFrom = 75 // ms
 	// If nobody has asked for room for so long, the link stops asking for receipts.
 	windowIdle = 2000 // ms
 
@@ -33,7 +36,11 @@ type window struct {
 	posted      int64
 	read        int64       // position of the latest receipt
 	nextReceipt int64       // position from which the next one is asked for, or noReceipts
-	usedAt      unit.Millis // ms: the last call of room
+	usedAt      unit.Millis // ms: the last call of useWindow
+	roundTrip   unit.Millis // of the hellos
+
+	largeEnd int64       // position behind the latest large frame
+	largeAt  unit.Millis // ms: when checkAge last found it unread
 
 	periodEnd      unit.Millis // ms
 	recent, before int64       // bytes that were read in the present period, and in the one before
@@ -44,14 +51,25 @@ func (o *outbox) room() int64 {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	w := &o.window
-	now := o.now()
-	w.usedAt = now
+	o.useWindow(laneFree)
+	w.turn(w.usedAt)
+	return min(max(minWindow, w.recent+w.before), o.maxBytes/4) - (w.posted - w.read)
+}
+
+// useWindow makes the link ask for receipts, the first one in a lane. The caller holds mu.
+func (o *outbox) useWindow(lane int) {
+	w := &o.window
+	w.usedAt = o.now()
 	if w.nextReceipt == noReceipts { // what has left the outbox counts as read
 		w.read = max(w.read, w.posted-o.bytes)
-		o.askForReceipt()
+		o.askForReceipt(lane)
 	}
-	w.turn(now)
-	return min(max(minWindow, w.recent+w.before), o.maxBytes/4) - (w.posted - w.read)
+}
+
+func (o *outbox) noteRoundTrip(d time.Duration) {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	o.window.roundTrip = unit.Millis(d.Milliseconds())
 }
 
 // isDelayed reports whether clients would notice the bulk that is unread. That is known only while somebody asks for room.
@@ -59,22 +77,25 @@ func (o *outbox) isDelayed() bool {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	w := &o.window
-	return w.nextReceipt != noReceipts && w.posted-w.read > max(minWindow, (w.recent+w.before)/delayedShare)
+	perMs := (w.recent + w.before) / (windowPeriod * 3 / 2)
+	return w.nextReceipt != noReceipts && w.posted-w.read > max(minWindow, perMs*int64(delayedFrom+w.roundTrip))
 }
 
-// askForReceipt posts a ping with the present position. The caller holds mu.
-func (o *outbox) askForReceipt() {
+// askForReceipt posts a ping with the present position, behind the frames of a lane. The caller holds mu.
+func (o *outbox) askForReceipt(lane int) {
 	w := &o.window
-	if o.now()-w.usedAt > windowIdle || o.draining {
+	idle := o.now()-w.usedAt > windowIdle && !w.carriesLarge()
+	if idle || o.draining {
 		w.nextReceipt = noReceipts
 		return
 	}
-	w.nextReceipt = w.posted + min(receiptEvery, o.maxBytes/8)
+	every := min(max(receiptEvery, (w.recent+w.before)/receiptsPerWindow), minWindow*3/4) // what lacks a receipt must not fill a window
+	w.nextReceipt = w.posted + min(every, o.maxBytes/8)
 	var b [FrameOverhead + pingSize]byte
 	ping := AppendFrame(b[:0], typePing, func(dst []byte) []byte { return binary.LittleEndian.AppendUint64(dst, receiptFlag|uint64(w.posted)) })
 	o.bytes += int64(len(ping))
-	o.lanes[laneFree].add(ping, o.now)
-	o.release(laneFree)
+	o.lanes[lane].add(ping, o.now)
+	o.release(lane)
 }
 
 // noteReceipt is called when the peer has read up to a position.

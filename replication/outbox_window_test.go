@@ -62,11 +62,12 @@ func TestNoReceiptsWithoutBulk(t *testing.T) {
 	t.Parallel()
 	now := unit.Millis(1)
 	o := newOutbox(defaultOutboxBytes, func() unit.Millis { return now })
-	frame := AppendFrame(nil, FirstType, func(dst []byte) []byte { return append(dst, make([]byte, 2*receiptEvery)...) })
+	frame := AppendFrame(nil, FirstType, func(dst []byte) []byte { return append(dst, make([]byte, receiptEvery*3/4)...) })
 	added := func() int {
 		before := o.size()
 		require.True(t, o.post(frame, nil))
-		return int(o.size() - before)
+		require.True(t, o.post(frame, nil))
+		return int(o.size()-before) - len(frame)
 	}
 	require.Equal(t, len(frame), added())
 	o.room()

@@ -13,8 +13,8 @@ import (
 type Options struct {
 	// Post sends a frame, which is head and data together. It returns false if there is no link.
 	Post func(to nodeset.Node, head, data []byte) bool
-	// HasRoom reports whether the link to a node takes more frames now.
-	HasRoom func(to nodeset.Node) bool
+	// HasRoom reports whether the link to a node takes a frame with so many bytes now.
+	HasRoom func(to nodeset.Node, bytes int) bool
 	// Accept is called with each stream that another node opens. It returns what wakes the owner of the stream, or nil if
 	// the node takes no streams.
 	Accept func(*Stream) (wake func())

@@ -29,7 +29,7 @@ func newSide() *side {
 			s.frames = append(s.frames, slices.Concat(head, data))
 			return true
 		},
-		HasRoom: func(nodeset.Node) bool { return !s.full },
+		HasRoom: func(nodeset.Node, int) bool { return !s.full },
 		Accept: func(stream *Stream) func() {
 			s.accepted = append(s.accepted, stream)
 			return func() { s.wakes++ }

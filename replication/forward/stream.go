@@ -292,7 +292,7 @@ func (s *Stream) pump() {
 	n := min(len(s.out)-s.from, Window-int(s.sent-s.allowed))
 	switch {
 	case n == 0 || s.state != Open || s.muted || s.starved:
-	case !s.mux.o.HasRoom(s.key.peer):
+	case !s.mux.o.HasRoom(s.key.peer, n):
 		s.starved = true
 		s.mux.starved = append(s.mux.starved, s)
 	case !s.post(opData, s.out[s.from:s.from+n]):

@@ -160,7 +160,7 @@ func (t *timers) runDue(n *Node, now unit.Millis) time.Duration {
 
 // firstTimer returns when the next timer of any shard ends, or never.
 func (n *Node) firstTimer() unit.Millis {
-	first := min(n.Scheduler.Due(), n.Leader.Due(), n.Rounds.Due())
+	first := min(n.Scheduler.Due(), n.Leader.Due(), n.Rounds.Due(), n.Shards.TurnsDue())
 	for _, sh := range n.Shards.All() {
 		first = min(first, sh.NextTimer())
 	}
@@ -175,6 +175,9 @@ func (n *Node) fireTimers(now unit.Millis) bool {
 	}
 	if n.Leader.Due() <= now {
 		n.Leader.Work()
+	}
+	if n.Shards.TurnsDue() <= now {
+		n.Shards.GiveTurns(tickBatch)
 	}
 	for _, sh := range n.Shards.All() {
 		if sh.NextTimer() > now {

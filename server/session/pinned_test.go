@@ -25,7 +25,7 @@ func forwardTo(t *testing.T, c atLeader) func(messages ...string) []string {
 			frames = append(frames, slices.Concat(head, data))
 			return true
 		},
-		HasRoom: func(nodeset.Node) bool { return true },
+		HasRoom: func(nodeset.Node, int) bool { return true },
 		Now:     c.Node.Clock.Now,
 		Accept: func(stream *forward.Stream) func() {
 			forwarded = session.NewForwarded(c.Broker, c.Commands, stream, func() {})

@@ -1,6 +1,7 @@
 package model
 
 import (
+	"github.com/disqo/disqo/store/jobid"
 	"github.com/disqo/disqo/store/nodeset"
 	"github.com/disqo/disqo/store/unit"
 )
@@ -37,7 +38,14 @@ type Links interface {
 	Room(node nodeset.Node) int
 	// Lag returns how long the link takes to answer, in milliseconds, and whether there is a link.
 	Lag(node nodeset.Node) (ms unit.Millis, up bool)
+	// IsClear reports whether a large body or result may follow now.
+	IsClear(node nodeset.Node) bool
+	// LineUp asks for a call of Shard.UseTurn when it may. The call can be left out, so the job's timer must ask again.
+	LineUp(node nodeset.Node, id jobid.ID)
 }
+
+// LargeBody is the size from which a body or result waits for its turn on a link, in bytes.
+const LargeBody = 16 << 10
 
 // LongName is the maximum length of a queue's name by default, in bytes. Clients may be allowed longer names.
 const LongName = 1024

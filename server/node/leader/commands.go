@@ -108,7 +108,10 @@ func (l *Leader) newStreams(accept func(*forward.Stream) (wake func())) *forward
 			replication.EndFrame(frame, 0)
 			return l.peers.Links.Post(l.peers.Index.ID(to), frame, nil)
 		},
-		HasRoom: func(to nodeset.Node) bool { return l.peers.Links.HasCapacity(l.peers.Index.ID(to)) },
+		HasRoom: func(to nodeset.Node, bytes int) bool {
+			fits := bytes < model.LargeBody || l.peers.TakesLarge(to)
+			return fits && l.peers.Links.HasCapacity(l.peers.Index.ID(to))
+		},
 		Accept:  accept,
 		Now:     l.clock.Now,
 		FirstID: l.peers.Self.StartID,

@@ -28,7 +28,13 @@ func (p *Peers) Outboxes() (backlog int, capacity bool) {
 	return backlog, capacity
 }
 
-// Load implements model.Links. It takes no lock of a shard.
+// largeOverdraft is by how many bytes bulk that clients wait for may exceed the room of a link. So a burst on an idle link need not wait.
+const largeOverdraft = 1 << 20
+
+// TakesLarge reports whether a large message that a client waits for may follow on the link to a peer.
+func (p *Peers) TakesLarge(peer nodeset.Node) bool { return Load{p}.Room(peer) > -largeOverdraft }
+
+// Load has the part of model.Links that the links answer. It takes no lock of a shard.
 type Load struct{ Peers *Peers }
 
 // Room implements model.Links.

@@ -10,6 +10,7 @@
 //	replacement.go    other nodes hear of removals only after the additions that replace them
 //	journal.go        positions in the AOF, and the space that a change reserves there
 //	post.go           send the messages of a change
+//	turns.go          large bodies and results wait for their turn on a link
 //	thaw.go           the first change after the process has stood still
 //	memory.go         memory levels and eviction
 //	queue_memory.go   the memory of each queue

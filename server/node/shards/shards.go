@@ -10,6 +10,7 @@ import (
 	"github.com/disqo/disqo/store"
 	"github.com/disqo/disqo/store/jobid"
 	"github.com/disqo/disqo/store/model"
+	"github.com/disqo/disqo/store/nodeset"
 	"github.com/disqo/disqo/store/replacement"
 	"github.com/disqo/disqo/store/textbudget"
 	"github.com/disqo/disqo/store/unit"
@@ -66,6 +67,7 @@ type state struct {
 	noEviction      atomic.Bool
 	defrag          defrag
 	long            longWork
+	turns           turns
 	thaws           atomic.Uint64 // see ThawMark
 }
 
@@ -75,13 +77,15 @@ const maxOrphanAcks = 100_000 // 200 bytes each
 func New(n Node, c clock.Clock, w *clock.Waits, alarm *clock.Alarm, p *peers.Peers, count int) *Shards {
 	ss := &Shards{state: &state{node: n, clock: c, waits: w, alarm: alarm, peers: p, HashShift: uint(16 - bits.TrailingZeros(uint(count)))}}
 	ss.plain = ss
+	ss.turns = turns{Load: peers.Load{Peers: p}, clock: c, alarm: alarm, lines: map[nodeset.Node]*line{}}
+	ss.turns.due.Store(clock.Never)
 	ss.SetPolicy(model.Policy{})
 	ss.orphanAcks.SetMax(maxOrphanAcks)
 	places := new(sequence)
 	for i := range count {
 		sh := &Shard{number: i, store: store.NewShard(c.Now(), model.Limits{
 			Queues: &ss.QueueQuota, OrphanAcks: &ss.orphanAcks, Texts: &ss.texts, Nodes: p.Index, Seed: p.Self.Rand(),
-			Backlogged: p.Backlogged, Links: peers.Load{Peers: p}, DefaultCopies: n.DefaultCopies, Voters: p.Voters, NextPlace: places.next,
+			Backlogged: p.Backlogged, Links: &ss.turns, DefaultCopies: n.DefaultCopies, Voters: p.Voters, NextPlace: places.next,
 			Policy: func() model.Policy { return *ss.policy.Load() },
 		})}
 		sh.nextTimer.Store(clock.Never)

@@ -126,6 +126,9 @@ func (s *Shard) collect(now unit.Millis, h jobid.Handle, fx *model.Effects) {
 		}
 		return
 	}
+	if f := s.Table.Finished().Find(j.ID()); f != nil && len(f.End.Result) >= model.LargeBody {
+		pending = s.inTurn(h, pending)
+	}
 	s.sendAcked(now, h, pending, fx)
 	s.Queues.Reschedule(h, func() {
 		c.EndWait(table.WaitsAfterRelease)

@@ -74,11 +74,19 @@ func (s *Shard) startCopies(now unit.Millis, h jobid.Handle, j *table.Slot, spec
 			c.BecomeProvisional()
 		}
 	}
-	s.sendCopy(now, h, others, fx)
+	s.sendFirstCopy(now, h, others, fx)
 	if !ready && spec.Adder != nil {
 		s.adders[h] = spec.Adder
 	}
 	return ready
+}
+
+// sendFirstCopy asks pending holders to hold a new job.
+func (s *Shard) sendFirstCopy(now unit.Millis, h jobid.Handle, to nodeset.Set, fx *model.Effects) {
+	if s.takesTurns(h) {
+		to = s.inTurn(h, to)
+	}
+	s.sendCopy(now, h, to, fx)
 }
 
 // sendCopy asks nodes to hold a job, unless a copy is on its way to them.
@@ -336,16 +344,21 @@ func (s *Shard) retryCopies(now unit.Millis, h jobid.Handle, fx *model.Effects) 
 		s.Table.SetSent(h, nodeset.Set{})
 	}
 	unsent := asked.Minus(s.Table.Sent(h)).And(s.Table.View().Available())
-	resends := !s.withRoom(unsent, fx).Empty()
+	large := s.takesTurns(h)
+	resends := !large && !s.withRoom(unsent, fx).Empty()
 	wanted := unsent.Or(s.pickMore(now, h, asked, resends))
 	awaited := s.awaited(h)
 	to := s.withRoom(wanted, fx)
+	if large {
+		to = s.inTurn(h, wanted)
+	}
 	likely := unsent
-	if c.Is(table.FlagRepairing) && c.Tries() > 0 { // they have asked for the body, and the link had no room for it
+	askedForBody := c.Is(table.FlagRepairing) && c.Tries() > 0 // and the link had no room for it
+	if askedForBody || large {
 		likely = likely.And(s.Table.ProbableHolders(h))
 	}
 	// The receivers must also know those that wait for room, or they would make these copies too.
-	if !to.Empty() && s.Queues.AddHolders(h, to.Or(wanted.And(s.Table.View().Available())), fx) {
+	if (large || !to.Empty()) && s.Queues.AddHolders(h, to.Or(wanted.And(s.Table.View().Available())), fx) {
 		s.send(s.Table.Others(h).And(confirmed.Or(s.Table.Sent(h))).Minus(to), &wire.Holders{ID: *j.ID(), Holders: s.Table.Holders(h)}, fx)
 	}
 	if !to.Empty() {
@@ -390,7 +403,7 @@ func (s *Shard) copyRefused(now unit.Millis, h jobid.Handle, fx *model.Effects) 
 		s.Queues.AddHolders(h, fresh, fx)
 		// Also those whose answer is on its way: if this node keeps no copy, nobody else connects them.
 		s.send(s.Table.Others(h).Minus(fresh), &wire.Holders{ID: *j.ID(), Holders: s.Table.Holders(h)}, fx)
-		s.sendCopy(now, h, fresh, fx)
+		s.sendFirstCopy(now, h, fresh, fx)
 		return
 	}
 	if expected.Len() < int(c.Sync()) {

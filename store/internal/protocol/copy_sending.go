@@ -19,7 +19,8 @@ import (
 //
 // A node that probably holds the job gets copies and handovers without the body, and asks for it if it does not (NeedBody).
 //
-// Only the first copies of a new job leave at once. All others wait for room in the link.
+// Only the first copies of a small new job leave at once. Those of a large one wait for their turn (inTurn), and so does a large result.
+// All other copies wait for room in the link.
 
 // bulkBytes is how many bytes of bodies a change sends if its caller looks for room in the link only between changes.
 const bulkBytes = 128 << 10
@@ -27,7 +28,9 @@ const bulkBytes = 128 << 10
 // idleLinks stands in if Limits has no Links.
 type idleLinks struct{ table *table.Table }
 
-func (idleLinks) Room(nodeset.Node) int { return model.MaxOutbox }
+func (idleLinks) Room(nodeset.Node) int         { return model.MaxOutbox }
+func (idleLinks) IsClear(nodeset.Node) bool     { return true }
+func (idleLinks) LineUp(nodeset.Node, jobid.ID) {}
 func (l idleLinks) Lag(node nodeset.Node) (unit.Millis, bool) {
 	return 0, l.table.View().Available().Has(node)
 }
@@ -47,6 +50,33 @@ func (s *Shard) withRoom(nodes nodeset.Set, fx *model.Effects) nodeset.Set {
 		}
 	}
 	return nodes
+}
+
+// takesTurns reports whether the copies of a job wait for their turn. The repair has a pace of its own.
+func (s *Shard) takesTurns(h jobid.Handle) bool {
+	return s.Table.Slot(h).BodyLen() >= model.LargeBody && !s.Table.Copies(h).Is(table.FlagRepairing)
+}
+
+// inTurn returns those of some nodes that may get a large message about a job now. The job lines up for the others, which must be pending.
+func (s *Shard) inTurn(h jobid.Handle, nodes nodeset.Set) nodeset.Set {
+	for n := range nodes.Each {
+		if !s.links().IsClear(n) {
+			s.links().LineUp(n, *s.Table.Slot(h).ID())
+			nodes = nodes.Without(n)
+		}
+	}
+	return nodes
+}
+
+// UseTurn sends a node the copy or the result for which a job has lined up, if the node still lacks it. It writes nothing to the AOF.
+func (s *Shard) UseTurn(now unit.Millis, id *jobid.ID, node nodeset.Node, fx *model.Effects) {
+	switch h := s.Table.Handle(id); {
+	case h == 0 || !s.Table.Pending(h).Has(node):
+	case s.Table.Slot(h).State() == jobstate.Acked:
+		s.sendAcked(now, h, nodeset.Of(node), fx)
+	case s.isSpreading(h) && !s.Table.Sent(h).Has(node):
+		s.offerCopy(now, h, nodeset.Of(node), s.Table.ProbableHolders(h), fx)
+	}
 }
 
 // withoutLink returns those of some nodes to which there is no link, not even a slow one.
@@ -69,9 +99,15 @@ const slowestCopy = 1000
 // standIns returns the nodes that may be asked for a copy of a job because others have not answered for so many milliseconds. A
 // node qualifies only if it would have answered twice by now. Otherwise the network is slow, and another copy would add to that.
 func (s *Shard) standIns(h jobid.Handle, waited unit.Millis) (prompt nodeset.Set) {
-	waited -= unit.Millis(int64(s.Table.Slot(h).BodyLen()) * int64(s.Table.Sent(h).Len()) / slowestCopy)
+	large := s.takesTurns(h)
+	underWay := s.Table.Sent(h)
+	if large {
+		underWay = s.Table.Pending(h)
+	}
+	waited -= unit.Millis(int64(s.Table.Slot(h).BodyLen()) * int64(underWay.Len()) / slowestCopy)
 	for n := range s.Table.View().Available().Minus(s.Table.Holders(h)).Each {
-		if lag, _ := s.links().Lag(n); 2*lag < waited {
+		queues := large && !s.links().IsClear(n)
+		if lag, _ := s.links().Lag(n); 2*lag < waited && !queues {
 			prompt = prompt.With(n)
 		}
 	}

@@ -199,6 +199,16 @@ func ShardWithAllStates(t testing.TB) (*Shard, []jobid.ID) {
 type BusyLinks struct {
 	RoomBytes int
 	LagMs     unit.Millis
+	Line      map[jobid.ID]nodeset.Set // the links for which each job has lined up
+}
+
+func (l *BusyLinks) IsClear(nodeset.Node) bool { return l.RoomBytes > 0 }
+
+func (l *BusyLinks) LineUp(node nodeset.Node, id jobid.ID) {
+	if l.Line == nil {
+		l.Line = map[jobid.ID]nodeset.Set{}
+	}
+	l.Line[id] = l.Line[id].With(node)
 }
 
 func (l *BusyLinks) Room(nodeset.Node) int { return l.RoomBytes }
