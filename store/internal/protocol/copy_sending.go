@@ -97,7 +97,8 @@ func (s *Shard) withoutLink(nodes nodeset.Set) (down nodeset.Set) {
 const slowestCopy = 1000
 
 // standIns returns the nodes that may be asked for a copy of a job because others have not answered for so many milliseconds. A
-// node qualifies only if it would have answered twice by now. Otherwise the network is slow, and another copy would add to that.
+// node qualifies only if it would have answered twice by now. Otherwise the network is slow, and another copy would add to that. In a
+// busy cluster some node always seems fast, so none qualifies while most are close to that limit.
 func (s *Shard) standIns(h jobid.Handle, waited unit.Millis) (prompt nodeset.Set) {
 	large := s.takesTurns(h)
 	underWay := s.Table.Sent(h)
@@ -105,11 +106,19 @@ func (s *Shard) standIns(h jobid.Handle, waited unit.Millis) (prompt nodeset.Set
 		underWay = s.Table.Pending(h)
 	}
 	waited -= unit.Millis(int64(s.Table.Slot(h).BodyLen()) * int64(underWay.Len()) / slowestCopy)
-	for n := range s.Table.View().Available().Minus(s.Table.Holders(h)).Each {
-		queues := large && !s.links().IsClear(n)
-		if lag, _ := s.links().Lag(n); 2*lag < waited && !queues {
+	others := s.Table.View().Available().Minus(s.Table.Holders(h))
+	slow := 0
+	for n := range others.Each {
+		lag, _ := s.links().Lag(n)
+		if queues := large && !s.links().IsClear(n); 2*lag < waited && !queues {
 			prompt = prompt.With(n)
 		}
+		if 4*lag >= waited {
+			slow++
+		}
+	}
+	if slow > max(1, others.Len()/2) {
+		return nodeset.Set{}
 	}
 	return prompt
 }
