@@ -33,6 +33,9 @@ func (s *Shard) learnHolders(h jobid.Handle, from nodeset.Node, named nodeset.Se
 	s.sendCheck(h, fresh.Without(from), fx)
 	if !fresh.Empty() { // two holders may have made new copies at the same time, and these do not know each other
 		others := s.Table.Others(h).And(s.Table.View().Available()).Minus(fresh).Without(from)
+		if fresh.Without(from).Empty() { // it introduces itself to those that it knows
+			others = others.Minus(named)
+		}
 		s.send(others, &wire.Holders{ID: *s.Table.Slot(h).ID(), Holders: fresh}, fx)
 	}
 	return !fresh.Empty()
