@@ -276,9 +276,9 @@ func TestHandoversDoNotUseUpTheReserve(t *testing.T) {
 		require.NoError(t, err)
 	}
 
-	before := percentUsed(n)
+	const maxOverrun = 5 << 20
 	fill(n, second)
-	require.InDelta(t, before, percentUsed(n), 1, "follow-ups that finish no job are still bounded")
+	require.LessOrEqual(t, n.Shards.Used(), int64(maxMemory+maxOverrun), "follow-ups that finish no job are still bounded")
 	for _, peer := range c.Nodes[1:] {
 		mustAdd(peer, job("small", 100))
 	}

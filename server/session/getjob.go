@@ -147,6 +147,7 @@ func (s *Session) fetch(req *GetJob) (got int, err error) {
 	case req.Shares == nil:
 		how := s.fetchOptions(&req.Extras)
 		how.Pulls = req.onlyPulls
+		how.Waits = !req.NoHang && !s.Exec.IsRunning()
 		got, err = s.Node.Queues.Fetch(req.Queues, how, req.Count, &s.Logged, write)
 	default:
 		got, err = s.Node.Queues.FetchBeside(req.Queues, req.Shares, s.fetchOptions(&req.Extras), req.Count, &s.Logged, write)

@@ -48,6 +48,7 @@ type FetchOptions struct {
 	Token bool // it wants a token
 	Tries bool // it wants to know how many deliveries have failed, so the job gets attributes, which count them
 	Pulls bool // it gets the jobs of other nodes itself, so an empty queue does not request any
+	Waits bool // it waits if none of its queues has a job
 
 	Consumer wire.Consumer // if it is not 0, the job is tracked from now on
 	Tie      *wire.Tie     // the connection with which the lease ends; nil: none. It needs Token

@@ -92,7 +92,8 @@ func (s *Shard) Fetch(now unit.Millis, name []byte, how model.FetchOptions, n in
 			break
 		}
 	}
-	if got == 0 && !how.Pulls {
+	if got == 0 && !how.Pulls && !(how.Waits && q.LeaveRequestToWait()) {
+		q.NoteAppetite(n)
 		s.requestJobs(now, q, consumerWaits, fx)
 	}
 	return got, nil
@@ -121,6 +122,7 @@ func (s *Shard) Block(now unit.Millis, name []byte, how model.FetchOptions, w mo
 	if s.Queues.HasJobToDeliver(q) {
 		s.serveWaiters(now, q, fx)
 	} else {
+		q.NoteAppetite(1 + how.More)
 		s.requestJobs(now, q, consumerWaits, fx)
 	}
 	return t, nil

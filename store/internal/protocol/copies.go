@@ -51,6 +51,8 @@ func (s *Shard) startCopies(now unit.Millis, h jobid.Handle, j *table.Slot, spec
 	var others nodeset.Set
 	if j.LeaderServes() || s.Queues.UsedAsList(s.Queues.JobQueue(j)) {
 		others = s.pickSuccessors(wanted)
+	} else {
+		others = s.pickPartners(now, j, wanted, own)
 	}
 	others = others.Or(s.pickCopies(now, s.tooFull(c), wanted-others.Len(), own.Or(others), others))
 	mayGetMore := spec.Fair && others.Len() < wanted

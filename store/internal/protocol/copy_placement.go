@@ -8,7 +8,8 @@ import (
 	"github.com/disqo/disqo/store/unit"
 )
 
-// These functions choose the nodes that are asked for a copy of a job. copies.go asks them, and copy_zones.go has the rules for zones.
+// These functions choose the nodes that are asked for a copy of a job. copies.go asks them, copy_partners.go makes the first choice for jobs
+// that end soon, and copy_zones.go has the rules for zones.
 
 // pickNodes returns up to n nodes that can take over this node's copy of a job. It prefers zones in which the other
 // holders are not.

@@ -15,10 +15,17 @@ import (
 // A queue that has consumers and no jobs tells all other nodes that it needs one (NEEDJOBS). A node that has enough
 // gives some (YOURJOB). A node that has none remembers who needs one, and gives it as soon as it can. So this is a
 // state that both nodes know: it ends with a job from that node, when no consumer comes any more, or with the link.
+//
+// A job should move only once. So a node asks only for what its consumers take soon, and does not give that stock away while they
+// keep up; see queues/flow.go. A node whose consumers have become busy refuses a job instead of passing it on.
 
 const (
 	supplyMax   = model.MaxGiven
 	supplyBytes = 1 << 20 // how many bytes are given at a time at most, after the first job
+
+	// needIsOld is in milliseconds. An older request may be outdated, so it gets only one job. But it gets that one even if the consumers
+	// here would take it soon, so no worker stays idle.
+	needIsOld = 500
 
 	demandQueuesMax = 1 << 16 // queues of a shard for which requests are remembered
 )
@@ -81,28 +88,37 @@ func (s *Shard) EndFetch(now unit.Millis, name []byte, fx *model.Effects) {
 	}
 }
 
-// onNeedJobs gives jobs to a node whose consumers need them: up to half of what is there.
+// onNeedJobs gives jobs to a node whose consumers need them: up to half of what this node can spare.
 //
 // Invariant: the latest request of a node for a queue is either served or remembered.
 func (s *Shard) onNeedJobs(now unit.Millis, from nodeset.Node, m *wire.NeedJobs, fx *model.Effects) {
 	s.dropDemand(from, demandKey(string(m.Queue)))
 	q := s.Queues.Lookup(m.Queue)
-	canGive := q != nil && q.IsLive() && s.canServe(now, q) && s.Table.View().Available().Has(from)
-	keptHere := canGive && m.Polls && (q.KeepsLast(now) || s.Queues.UsedAsList(q))
-	if !canGive || keptHere {
-		s.noteDemand(from, m)
-		return
+	if q == nil || !q.IsLive() || !s.Table.View().Available().Has(from) || !s.supply(now, q, needOf(now, from, m), 2, fx) {
+		s.noteDemand(now, from, m)
 	}
-	count := int(min(m.Count, supplyMax))
-	switch {
-	case s.Queues.UsedAsList(q):
-		count = 1
-	case q.Len() < 2*count:
-		count = max(1, q.Len()/2)
+}
+
+// supply gives a node the jobs that it needs, up to one of so many shares of what a queue can spare. It reports whether it gave any.
+func (s *Shard) supply(now unit.Millis, q *queues.Queue, n need, shares int, fx *model.Effects) bool {
+	stock, arrived := q.Stock(now, n.polls)
+	count := min(int(n.count), max(1, (q.Len()-stock)/shares))
+	old := now-n.since >= needIsOld
+	if old && stock == q.Len() {
+		stock = arrived
 	}
-	for begun := len(fx.Outbox.Buf); count > 0 && q.Len() > 0 && len(fx.Outbox.Buf)-begun < supplyBytes; count-- {
-		s.handOver(now, s.nextFor(q, from), from, fx)
+	listed := s.Queues.UsedAsList(q)
+	if stock == q.Len() || !s.canServe(now, q) || n.polls && (q.KeepsLast(now) || listed) {
+		return false
 	}
+	if old || listed {
+		count = min(count, 1)
+	}
+	for begun := len(fx.Outbox.Buf); count > 0 && len(fx.Outbox.Buf)-begun < supplyBytes; count-- {
+		q.NoteTaker(now, n.node)
+		s.handOver(now, s.nextFor(now, q, stock, n.node), n.node, fx)
+	}
+	return true
 }
 
 // canServe reports whether a queue has jobs for nodes that need them. A node that is about to stop gives jobs only in
@@ -125,7 +141,13 @@ func demandKey(name string) string {
 // need is a node that needs a job of a queue.
 type need struct {
 	node  nodeset.Node
-	polls bool // none of its consumers waits, but some poll
+	polls bool   // none of its consumers waits, but some poll
+	count uint16 // of the jobs that it would take
+	since unit.Millis
+}
+
+func needOf(now unit.Millis, from nodeset.Node, m *wire.NeedJobs) need {
+	return need{from, m.Polls, uint16(min(m.Count, supplyMax)), now}
 }
 
 // demandCost returns what Used counts for the nodes that need jobs of a queue.
@@ -133,7 +155,7 @@ func demandCost(d []need) int64 {
 	if len(d) == 0 {
 		return 0
 	}
-	return 120 + 8*int64(len(d))
+	return 120 + 16*int64(len(d))
 }
 
 // setDemand sets the nodes that need jobs of a queue.
@@ -147,7 +169,7 @@ func (s *Shard) setDemand(key string, d []need) {
 }
 
 // noteDemand remembers that a node needs a job of a queue. Without space for that, the node must ask again later.
-func (s *Shard) noteDemand(from nodeset.Node, m *wire.NeedJobs) {
+func (s *Shard) noteDemand(now unit.Millis, from nodeset.Node, m *wire.NeedJobs) {
 	if m.Count == 0 {
 		return
 	}
@@ -158,7 +180,7 @@ func (s *Shard) noteDemand(from nodeset.Node, m *wire.NeedJobs) {
 		s.NoteMissed(from)
 		return
 	}
-	s.setDemand(key, append(d, need{from, m.Polls}))
+	s.setDemand(key, append(d, needOf(now, from, m)))
 }
 
 // dropDemand forgets that a node needs a job of a queue.
@@ -175,46 +197,51 @@ func (s *Shard) dropDemandOf(node nodeset.Node) {
 	}
 }
 
-// serveDemand gives one job of a queue to each node that needs one. No consumer may wait here. If some poll here, only
+// serveDemand shares the jobs of a queue among the nodes that need some. No consumer may wait here. If some poll here, only
 // nodes with waiting consumers get jobs: among nodes whose consumers all poll, a job would never stay for long enough.
 func (s *Shard) serveDemand(now unit.Millis, q *queues.Queue, fx *model.Effects) {
 	key := demandKey(q.Name())
 	own := q.HasIdleConsumer(now)
-	for _, n := range slices.Clone(s.demand[key]) {
-		if !s.canServe(now, q) {
-			return
-		}
+	needs := s.demand[key]
+	left := needs[:0]
+	for i, n := range needs {
 		answers := s.Table.View().Available().Has(n.node) && !s.Table.View().Restarted.Has(n.node)
-		keptHere := n.polls && (own || q.KeepsLast(now) || s.Queues.UsedAsList(q))
-		if answers && !keptHere {
-			s.dropDemand(n.node, key)
-			s.handOver(now, s.nextFor(q, n.node), n.node, fx)
+		if q.Len() == 0 || !answers || n.polls && own || !s.supply(now, q, n, len(needs)-i+1, fx) {
+			left = append(left, n)
 		}
+	}
+	if len(left) < len(needs) {
+		s.setDemand(key, left)
 	}
 }
 
 // overtakeMax is how far nextFor looks into a queue.
 const overtakeMax = 256
 
-// nextFor returns the job of a queue for a node whose consumers need one. That is the first one, unless it has come back from a
-// handover and the node is too full for its body. Then a job goes first of which that node has a copy, or it could never make room.
-func (s *Shard) nextFor(q *queues.Queue, to nodeset.Node) jobid.Handle {
-	next := q.Queued(0)
-	c := s.Table.Copies(next)
-	cameBack := c != nil && c.Handovers() > 0
-	if !cameBack || !s.Table.View().Full.Has(to) || s.Queues.UsedAsList(q) {
-		return next
+// nextFor returns the job of a queue for a node whose consumers need one. That is the first one after the stock, with two exceptions:
+//
+//   - A job is left to another taker that has a copy of it, because a further holder costs its body and several messages.
+//   - If the job has come back from a handover, and the node is too full for its body, one goes first of which that node has a copy.
+//     Otherwise it could never make room.
+func (s *Shard) nextFor(now unit.Millis, q *queues.Queue, stock int, to nodeset.Node) jobid.Handle {
+	first := q.Queued(stock)
+	if s.Queues.UsedAsList(q) {
+		return first
 	}
-	seen := 0
-	q.ScanQueued(func(h jobid.Handle) bool {
-		if s.Table.Confirmed(h).Has(to) {
-			next = h
-			return false
+	c := s.Table.Copies(first)
+	lacksRoom := c != nil && c.Handovers() > 0 && s.Table.View().Full.Has(to)
+	takers := q.Takers(now)
+	for i := stock; i < min(q.Len(), stock+overtakeMax); i++ {
+		h := q.Queued(i)
+		holders := s.Table.Confirmed(h)
+		switch {
+		case !lacksRoom && !s.Queues.MayOvertake(h, first):
+			return first
+		case holders.Has(to), !lacksRoom && holders.And(takers).Empty():
+			return h
 		}
-		seen++
-		return seen < overtakeMax
-	})
-	return next
+	}
+	return first
 }
 
 // handOverFirst gives the first job of a queue to a node.

@@ -55,7 +55,7 @@ func (s *Shard) requestEarlier(now unit.Millis, q *queues.Queue, to nodeset.Set,
 	if to.Empty() || !q.IsLive() || s.refusesSupply(q) || s.Table.View().IsLeaving() || planted.Is(planted.OwnJobsFirst) {
 		return 0
 	}
-	s.send(to, s.Queues.NeedEarlier(now, q, to.Len()), fx)
+	s.send(to, s.Queues.NeedEarlier(now, q, to), fx)
 	return to.Len()
 }
 

@@ -171,7 +171,11 @@ func TestDemandOfAnotherNodeIsServed(t *testing.T) {
 	require.Equal(t, id, w.ID)
 	id, _ = m.Nodes[2].Add(m.Spec("q", "c", 1, 1, 300))
 	m.Pass(1000)
-	require.Equal(t, "queued", m.States(id)[1], "node 1 had asked there too")
+	require.Equal(t, 1, m.Sent[wire.KindRefused], "node 1 had asked there too, but its consumer is busy now")
+	require.Equal(t, "queued", m.States(id)[2])
+	w = n.Block("q")
+	m.Pass(5)
+	require.Equal(t, id, w.ID)
 }
 
 // A queue needs jobs as long as consumers come, and takes them while one waits or has just polled. After that, other

@@ -151,7 +151,7 @@ func (s *Shard) onYourJob(now unit.Millis, from nodeset.Node, m *wire.YourJob, f
 // refuseHandover answers a YOURJOB whose job this node does not take.
 func (s *Shard) refuseHandover(now unit.Millis, from nodeset.Node, m *wire.YourJob, fx *model.Effects) {
 	s.Queues.EndRequestTo(m.Job.Queue, from)
-	s.Queues.RefuseSupplied(now, m.Job.Queue)
+	s.Queues.RefuseSupplied(now, m.Job.Queue, from)
 	s.send(nodeset.Of(from), &wire.Refused{ID: m.ID, Handover: m.Handover, HoldsCopy: s.Table.Handle(&m.ID) != 0, QueuedAt: m.QueuedAt, Number: m.Number}, fx)
 }
 
@@ -178,7 +178,7 @@ func (s *Shard) takeJob(now unit.Millis, from nodeset.Node, m *wire.YourJob, fx 
 	case listed && s.Table.View().Role.Leads():
 	case q != nil && s.refusesSupply(q):
 		return model.ErrPaused
-	case !m.Unasked && !s.Queues.NeedsJobs(now, q):
+	case !m.Unasked && !s.Queues.NeedsJobs(now, q, from):
 		return errNotNeeded // its consumers have left: otherwise the job would wander from node to node
 	}
 	if table.IsDead(generationOf(m.Attributes)) {

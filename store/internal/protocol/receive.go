@@ -162,7 +162,7 @@ func (s *Shard) Refuse(now unit.Millis, from nodeset.Node, message wire.Message,
 		s.refuseHandover(now, from, m, fx)
 	case *wire.NeedJobs:
 		s.dropDemand(from, demandKey(string(m.Queue)))
-		s.noteDemand(from, m)
+		s.noteDemand(now, from, m)
 	case *wire.Pause, *wire.Schedule, *wire.Rules, *wire.RateUse, *wire.Queued, *wire.Leased, *wire.Delayed, *wire.List:
 		s.NoteMissed(from)
 	case *wire.Revised:

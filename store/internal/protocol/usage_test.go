@@ -41,7 +41,7 @@ func TestUsedIsWhatTheHeapTakes(t *testing.T) {
 		"orphan acks": func(r *storetest.Shard, _ int) { r.S.Ack(r.Now, new(r.ID("q", false)), &r.Fx) },
 		"watches":     func(r *storetest.Shard, _ int) { r.S.Watch(new(r.ID("q", false)), &r.Fx) },
 		"demand": func(r *storetest.Shard, i int) {
-			protocol.NoteDemand(r.S, 1, &wire.NeedJobs{Queue: name(i, 24), Count: 1})
+			protocol.NoteDemand(r.S, r.Now, 1, &wire.NeedJobs{Queue: name(i, 24), Count: 1})
 		},
 		"claims": func(r *storetest.Shard, i int) {
 			sp := r.Spec("q", strings.Repeat("b", 200))

@@ -25,6 +25,8 @@ const (
 	ageTolerance = 1000                  // milliseconds by which a job must be older to move; smaller differences are not worth it
 	EarlierLasts = RoundsKept * RoundMin // milliseconds for which a NEEDEARLIER is valid, at both nodes
 
+	steadyMin   = 4   // jobs in a round, with which consumers count as steady
+	steadyPause = 200 // milliseconds without a delivery, after which they do not
 )
 
 // deliveryRound has what the consumers of a queue took in a round.
@@ -36,23 +38,31 @@ type deliveryRound struct {
 // consumption says how the consumers of this node take the jobs of a queue.
 type consumption struct {
 	present, last deliveryRound
+	takenAt       unit.Millis // of the latest job
 	ended, length unit.Millis // of the last round, milliseconds; 0: there was none
 	stuck         bool        // it reached the same job as the round before: consumers fail on it, and get to no other
 
 	// The nodes that have earlier jobs share what the consumers need. Their number follows from how many jobs came.
+	asked    nodeset.Set // after the last round
 	givers   int
 	share    int    // how many jobs each node was asked for
 	supplied uint64 // Queue.supplied at that time
+
+	takers takers // the consumers of other nodes
 }
 
 // noteTaken counts a job that a consumer takes from the front of a queue.
-func (s *Registry) noteTaken(q *Queue, h jobid.Handle) {
+func (s *Registry) noteTaken(now unit.Millis, q *Queue, h jobid.Handle) {
 	if s.table.View().Available().Empty() || s.UsedAsList(q) {
 		return
 	}
 	if q.consumption == nil {
 		q.consumption = &consumption{}
 	}
+	if q.supply != nil && q.supply.stock > 0 {
+		q.supply.stock--
+	}
+	q.consumption.takenAt = now
 	r := &q.consumption.present
 	at := s.rankOf(h)
 	r.taken++
@@ -64,9 +74,24 @@ func (s *Registry) noteTaken(q *Queue, h jobid.Handle) {
 	}
 }
 
-// expectsEarlier reports whether other nodes may still be answering a NEEDEARLIER. c may be nil.
-func (c *consumption) expectsEarlier(now unit.Millis) bool {
-	return c != nil && now-c.ended <= EarlierLasts
+// steadyPace returns about how many jobs the consumers take in RoundMin. It is 0 if they take few, or have paused. c may be nil.
+func (c *consumption) steadyPace(now unit.Millis) int {
+	if c == nil || now-c.takenAt > steadyPause {
+		return 0
+	}
+	pace := c.present.taken
+	if c.ended != 0 && now-c.ended <= roundsAhead*RoundMin {
+		pace = max(pace, c.last.taken*RoundMin/int(c.length))
+	}
+	if pace < steadyMin {
+		return 0
+	}
+	return pace
+}
+
+// expectsEarlier reports whether a node may still be answering a NEEDEARLIER. c may be nil.
+func (c *consumption) expectsEarlier(now unit.Millis, from nodeset.Node) bool {
+	return c != nil && now-c.ended <= EarlierLasts && c.asked.Has(from)
 }
 
 // HasOpenRounds reports whether EndRounds has something to do.
@@ -93,6 +118,7 @@ func (c *consumption) endRound(now unit.Millis) {
 	}
 	c.stuck = c.present.reached == c.last.reached
 	c.ended = now
+	c.asked = nodeset.Set{}
 	c.last = c.present
 	c.present = deliveryRound{}
 }
@@ -108,10 +134,12 @@ func (q *Queue) MayHaveEarlier(now unit.Millis, to nodeset.Set) nodeset.Set {
 	return to
 }
 
-// NeedEarlier divides what the consumers of a queue will need among so many nodes, and returns the request for each. A round of the
+// NeedEarlier divides what the consumers of a queue will need among some nodes, and returns the request for each. A round of the
 // queue must have ended.
-func (s *Registry) NeedEarlier(now unit.Millis, q *Queue, nodes int) *wire.NeedEarlier {
+func (s *Registry) NeedEarlier(now unit.Millis, q *Queue, to nodeset.Set) *wire.NeedEarlier {
 	c := q.consumption
+	c.asked = to
+	nodes := to.Len()
 	switch came := int(q.supplied - c.supplied); {
 	case c.share == 0 || q.supply.rate(now) == 0:
 		c.givers = nodes

@@ -52,7 +52,7 @@ func (s *Registry) TakeNext(now unit.Millis, q *Queue, side model.Side, fx *mode
 		h, _ = q.jobs.popMax()
 	default:
 		h, _ = q.jobs.PopMin()
-		s.noteTaken(q, h)
+		s.noteTaken(now, q, h)
 	}
 	return h
 }
@@ -80,7 +80,7 @@ func (s *Registry) ToBeMoved(now unit.Millis, m *model.Move, fx *model.Effects) 
 	last := s.TakesLast(q, m.Side, fx)
 	h := q.nextJob(last)
 	if !last {
-		s.noteTaken(q, h)
+		s.noteTaken(now, q, h)
 	}
 	return h
 }

@@ -22,7 +22,7 @@
 //	lists and sets       lists, gaps, list_expiry, list_phases, list_versions, sorted_sets
 //	long work            locks, steps, detached, removals, passed_expiry
 //	export and import    export, list_export, restore
-//	other nodes          holders, supply, consumption, marks, stages, transit, replica_status
+//	other nodes          holders, supply, consumption, flow, marks, stages, transit, replica_status
 //	statistics           counts, stats, times, obstacle, touched
 //	searches             directory, scan, search, agenda, lookup, forecast
 //	the AOF              aof, replay, compact

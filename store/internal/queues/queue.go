@@ -116,7 +116,7 @@ type Queue struct {
 	supplied      uint64  // jobs that other nodes gave or refused
 	supply        *supply // jobs from other nodes; nil until this queue needs some
 
-	consumption *consumption // nil until a consumer takes a job while this node has peers
+	consumption *consumption // nil until a consumer or a peer takes a job while this node has peers
 
 	ruled   *ruled   // nil: it has no rules
 	limiter *limiter // nil: it has no limits

@@ -21,7 +21,6 @@ const (
 )
 
 const (
-	importFew    = 5      // how many jobs to ask for if a node gave some recently
 	giverLasts   = 5000   // milliseconds; a node that gave its last job before that is asked for one job only
 	needIsFresh  = 500    // milliseconds after the last consumer, in which a queue takes jobs of other nodes
 	rateInterval = 1000   // milliseconds in which supplied jobs are counted together
@@ -33,16 +32,20 @@ const (
 type supply struct {
 	askedAt         unit.Millis // when the queue last sent a request
 	told            nodeset.Set // nodes that know that this queue needs a job
-	requested       nodeset.Set // nodes that may think so: also if a new link or a job from them has crossed the request
-	polls           bool        // what they know: no consumer waits, but some poll
-	needed          unit.Millis // when a consumer last needed one
+	toldOfPolls     nodeset.Set // those of them that think that no consumer waits
+	requested       nodeset.Set // nodes that may think that it needs one: also if a new link or a job from them has crossed the request
+	leftOut         bool        // the last request has left out some givers, and no job has come since
+	blocks          bool        // the last consumer that found no job has waited for one
+	appetite        uint8       // how many jobs it would have taken
 	untaken         bool        // a job came since then
+	stock           int32       // jobs that have come, less those that consumers have taken
+	needed          unit.Millis // when a consumer last needed one
 	keepFor         unit.Millis // for how long after that the last job is kept from nodes whose consumers poll
 	reservedUntil   unit.Millis // see BeginFetch; 0: no command has begun
 	notBefore       unit.Millis // no requests before
-	givers          []nodeTime
+	givers          []nodeTime  // the latest last
 	start, previous unit.Millis // when the present interval began, and the one before
-	count, before   int         // jobs that came in them
+	count, before   int32       // jobs that came in them
 }
 
 // nodeTime is a node, and when it gave jobs last.
@@ -74,11 +77,28 @@ func (q *Queue) NoteConsumer(now unit.Millis, lastTaken bool) {
 	}
 }
 
-// RequestSupply notes that an empty queue needs jobs, and calls ask with the nodes that do not know yet. Those that gave jobs
-// recently are asked for more. lastTaken says that the last job was just delivered; otherwise a consumer needs one.
+// NoteAppetite notes how many jobs a consumer would have taken that has found none.
+func (q *Queue) NoteAppetite(jobs int) {
+	if q.supply != nil { // otherwise it has no givers, and asks each node for one job
+		q.supply.appetite = uint8(min(jobs, model.MaxGiven))
+	}
+}
+
+// LeaveRequestToWait is called when a consumer finds no job, and will wait unless another queue has one. It reports whether the request
+// can be left to that wait, so that the givers do not serve two. That is expected if the last consumer has waited.
+func (q *Queue) LeaveRequestToWait() bool {
+	if q.supply == nil || !q.supply.blocks {
+		return false
+	}
+	q.supply.blocks = false
+	return true
+}
+
+// RequestSupply notes that an empty queue needs jobs, and calls ask with the nodes that do not know yet. Those that gave jobs recently
+// are asked for what the consumers take in a round. lastTaken says that the last job was just delivered; otherwise a consumer needs one.
 func (s *Registry) RequestSupply(now unit.Millis, q *Queue, lastTaken bool, ask func(to nodeset.Set, count int)) {
-	rate := q.supply.rate(now)
-	if lastTaken && rate == 0 {
+	pace := q.consumption.steadyPace(now)
+	if lastTaken && (q.supply.rate(now) == 0 || q.supply.blocks && pace == 0) { // a slow worker may be busy for long
 		return
 	}
 	if q.supply == nil {
@@ -86,33 +106,56 @@ func (s *Registry) RequestSupply(now unit.Millis, q *Queue, lastTaken bool, ask 
 	}
 	sup := q.supply
 	sup.needed = now
-	if sup.polls && q.waiters.len > 0 {
-		sup.told = nodeset.Set{} // a consumer that waits is more urgent
+	waits := q.waiters.len > 0
+	if !lastTaken {
+		sup.blocks = waits
+	}
+	if waits { // that is more urgent
+		sup.told = sup.told.Minus(sup.toldOfPolls)
+		sup.toldOfPolls = nodeset.Set{}
 	}
 	// If each node has producers, its consumers would otherwise take the jobs of the others all the time. The upkeep asks for them later.
-	expectsOwn := q.counts.Jobs[model.ClassWaiting] >= max(1, q.waiters.len) && now-sup.askedAt < AskPause
-	if now < sup.notBefore || expectsOwn {
+	expectsOwn := q.counts.Jobs[model.ClassWaiting] >= max(1, q.waiters.len)
+	if now < sup.notBefore || (expectsOwn || sup.leftOut) && now-sup.askedAt < AskPause {
 		s.askAgain(q)
 		return
 	}
-	if s.table.View().Available().In(sup.told) {
+	to := s.table.View().Available().Minus(sup.told)
+	if to.Empty() {
 		return
 	}
-	to := s.table.View().Available().Minus(sup.told)
+	wanted := max(1, pace, q.waiters.len, int(sup.appetite))
+	givers, leftOut := sup.chooseGivers(now, to, wanted)
+	to = to.Minus(leftOut)
+	if sup.leftOut = !leftOut.Empty(); sup.leftOut {
+		s.askAgain(q)
+	}
 	sup.askedAt = now
-	sup.polls = q.waiters.len == 0
 	sup.told = sup.told.Or(to)
 	sup.requested = sup.requested.Or(to)
-	sup.givers = slices.DeleteFunc(sup.givers, func(g nodeTime) bool { return now-g.at > giverLasts })
-	var givers nodeset.Set
-	for _, g := range sup.givers {
-		givers = givers.With(g.node)
+	if !waits {
+		sup.toldOfPolls = sup.toldOfPolls.Or(to)
 	}
-	givers = givers.And(to)
 	if !givers.Empty() {
-		ask(givers, max(importFew, rate/len(sup.givers)))
+		ask(givers, max(1, wanted/givers.Len()))
 	}
 	ask(to.Minus(givers), 1)
+}
+
+// chooseGivers returns those of some nodes that gave jobs recently. Each gives at least one, so no more are chosen than jobs are wanted,
+// unless that has just failed.
+func (sup *supply) chooseGivers(now unit.Millis, among nodeset.Set, wanted int) (chosen, leftOut nodeset.Set) {
+	sup.givers = slices.DeleteFunc(sup.givers, func(g nodeTime) bool { return now-g.at > giverLasts })
+	for _, g := range slices.Backward(sup.givers) {
+		switch {
+		case !among.Has(g.node):
+		case chosen.Len() < wanted || sup.leftOut:
+			chosen = chosen.With(g.node)
+		default:
+			leftOut = leftOut.With(g.node)
+		}
+	}
+	return chosen, leftOut
 }
 
 // HasRequest reports whether other nodes may think that the queue needs jobs.
@@ -158,13 +201,13 @@ func (s *Registry) CountSupplied(now unit.Millis, j *table.Slot, from nodeset.No
 		q.supply = &supply{}
 	}
 	sup := q.supply
-	i := slices.IndexFunc(sup.givers, func(g nodeTime) bool { return g.node == from })
-	if i < 0 {
-		sup.givers = append(sup.givers, nodeTime{node: from})
-		i = len(sup.givers) - 1
-	}
-	sup.givers[i].at = now
+	sup.givers = append(slices.DeleteFunc(sup.givers, func(g nodeTime) bool { return g.node == from }), nodeTime{from, now})
 	sup.untaken = true
+	sup.leftOut = false
+	if q.live { // jobs may have left in other ways
+		sup.stock = min(sup.stock, int32(q.Len()))
+	}
+	sup.stock++
 	if now-sup.start > rateInterval {
 		sup.previous = sup.start
 		sup.before = sup.count
@@ -181,15 +224,15 @@ func (q *Queue) CountArrival(j *table.Slot) {
 	q.list.version.countEntry(j, -1)
 }
 
-// NeedsJobs reports whether a queue takes jobs of other nodes. q may be nil.
-func (s *Registry) NeedsJobs(now unit.Millis, q *Queue) bool {
-	return q != nil && (q.HasIdleConsumer(now) || q.consumption.expectsEarlier(now))
+// NeedsJobs reports whether a queue takes jobs of another node. q may be nil.
+func (s *Registry) NeedsJobs(now unit.Millis, q *Queue, from nodeset.Node) bool {
+	return q != nil && (q.HasIdleConsumer(now) || q.consumption.expectsEarlier(now, from))
 }
 
 // RefuseSupplied is called when this node refuses a job that another one gave. If the queue needs jobs, this node can
 // take none at the moment.
-func (s *Registry) RefuseSupplied(now unit.Millis, name string) {
-	if q := s.names[name]; s.NeedsJobs(now, q) {
+func (s *Registry) RefuseSupplied(now unit.Millis, name string, from nodeset.Node) {
+	if q := s.names[name]; s.NeedsJobs(now, q, from) {
 		if q.supply == nil {
 			q.supply = &supply{}
 		}
@@ -197,10 +240,15 @@ func (s *Registry) RefuseSupplied(now unit.Millis, name string) {
 	}
 }
 
-// HasIdleConsumer reports whether a consumer waits for jobs of a queue, or has found none and is likely to come back soon.
+// HasIdleConsumer reports whether a consumer waits for jobs of a queue, or has found none and is likely to come back soon. That is not
+// so for a slow worker that has got a job since.
 func (q *Queue) HasIdleConsumer(now unit.Millis) bool {
-	justPolled := q.supply != nil && now-q.supply.needed <= needIsFresh
-	return q.waiters.len > 0 || justPolled
+	sup, c := q.supply, q.consumption
+	if q.waiters.len > 0 || sup == nil {
+		return q.waiters.len > 0
+	}
+	busy := sup.blocks && c != nil && c.takenAt >= sup.needed && c.steadyPace(now) == 0
+	return now-sup.needed <= needIsFresh && !busy
 }
 
 // KeepsLast reports whether the only job of a queue came for a consumer that polls, and that is expected back. If nodes
@@ -236,4 +284,5 @@ func (q *Queue) ExpectSupply(now unit.Millis) {
 		q.supply = &supply{}
 	}
 	q.supply.needed = now
+	q.supply.blocks = false
 }
