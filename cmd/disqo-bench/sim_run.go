@@ -21,7 +21,7 @@ type simOptions struct {
 	Seeds    int           // number of seeds; 0 for as many as fit into For
 	For      time.Duration // duration, default a minute
 	Time     time.Duration // simulated time of load and faults for each seed, default 10 minutes
-	Nodes    int           // default 5 for every second seed, otherwise 2 to 7
+	Nodes    int           // default 2 to 7 for every second seed, otherwise 5 or 9
 	Workers  int           // simulations at the same time, default one per processor
 	Record   string        // file to which a line about this run is appended; "" for none
 	Progress io.Writer     // gets a line every ten seconds; nil for none

@@ -82,6 +82,7 @@
 //	promises.go   the check that a confirmed copy survives a crash
 //	waits.go      the check that no consumer waits while another node has a job
 //	starvation.go the check that busy consumers get the older and more urgent jobs of another node
+//	calm.go       the checks that a job moves once in a large cluster, and that no worker is idle beside it
 //	revived.go    the check that acknowledged jobs stay away
 //	statistics.go the check that all nodes agree on the statistics
 //	model.go      compares a cluster without faults with a single node

@@ -53,7 +53,7 @@ var proofs = map[string][]proof{
 	"Dead jobs": {
 		{"died", planted.HastyDeath}, {"tries", planted.UncountedTry}, {"stays dead", planted.UntoldDeath},
 	},
-	"Idle workers":  {{"waits", planted.ForgottenNeed}, {"wake", planted.LostWake}, {"hand-off", planted.DoubleHandOff}},
+	"Idle workers":  {{"waits", planted.ForgottenNeed}, {"wake", planted.LostWake}, {"hand-off", planted.DoubleHandOff}, {movesCheck, planted.NoStock}},
 	"Order":         {{"order", planted.NoPriority}, {"starved", planted.OwnJobsFirst}},
 	"Delay and TTL": {{"early", planted.EarlyCopy}, {"late", planted.LongerTTL}},
 	"Clocks":        {{"stuck", planted.ClockInStore}, {"wrong clock", planted.OwnClock}, {"starved", planted.OwnClock}},

@@ -14,7 +14,7 @@ import (
 // Options configures a simulation. A field that is zero has its default.
 type Options struct {
 	Seed    uint64
-	Nodes   int           // default: 5 for every second seed, else 2 to 7
+	Nodes   int           // default: 2 to 7 for every second seed, else 5 or 9
 	Time    time.Duration // of load and faults, default 10 minutes
 	Only    []int         // run only these steps of the plan, in ascending order; nil: all
 	Job     int           // the job whose history is written, counted from 1; 0: none; -1: all messages and replies
@@ -24,6 +24,7 @@ type Options struct {
 
 const (
 	defaultNodes = 5
+	largeNodes   = 9
 	defaultTime  = 10 * time.Minute
 
 	// In this package, all times without a type are milliseconds.
@@ -120,6 +121,8 @@ func newSim(o Options) *sim {
 		o.Nodes = defaultNodes
 		if mix(o.Seed)%2 == 0 {
 			o.Nodes = 2 + int(mix(o.Seed, 1)%6)
+		} else if mix(o.Seed, 2)%4 == 0 {
+			o.Nodes = largeNodes
 		}
 	}
 	o.Time = o.span()
@@ -190,6 +193,9 @@ func (s *sim) run() {
 		return
 	case exportCheck, lengthCheck, needlessCheck:
 		s.checkAnswers()
+		return
+	case movesCheck, idleCheck:
+		s.probeCalm()
 		return
 	case countsCheck:
 		s.probeTenant()
