@@ -42,6 +42,16 @@ func TestStandInsAreLimited(t *testing.T) {
 	require.Equal(t, 3, m.Sent[wire.KindReplJob])
 }
 
+// In a busy cluster, an answer may take several times as long as a ping.
+func TestBusyClusterAsksNoStandIn(t *testing.T) {
+	t.Parallel()
+	m := storetest.NewMesh(t, 9)
+	m.Nodes[0].SlowLinks(70).LagMs = 20
+	m.Nodes[0].Add(m.Spec("q", "b", 3, 2, 300))
+	m.Pass(1000)
+	require.Equal(t, 2, m.Sent[wire.KindReplJob])
+}
+
 // The other holders ask a slow node before its copy has arrived. They must not go on counting that copy as missing.
 func TestAllHoldersCountALateCopy(t *testing.T) {
 	t.Parallel()

@@ -2,6 +2,7 @@ package protocol_test
 
 import (
 	"fmt"
+	"slices"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -66,4 +67,17 @@ func TestMessagesOfAnIdleConsumer(t *testing.T) {
 		}
 		require.Equal(t, map[wire.Kind]int{wire.KindNeedJobs: nodes - 1}, m.Sent, "in 300 s")
 	}
+}
+
+// A node that has got a job by a handover introduces itself once to each holder, and they do not tell each other.
+func TestMessagesOfANewHolder(t *testing.T) {
+	t.Parallel()
+	m := storetest.NewMesh(t, 9)
+	id, _ := m.Nodes[0].Add(m.Spec("q", "b", 3, 3, 300))
+	m.Pass(10)
+	stranger := m.Nodes[slices.Index(m.States(id), "")]
+	stranger.Block("q")
+	m.Pass(1000)
+	require.Equal(t, 3, m.Sent[wire.KindHolders])
+	requireAllCopiesCount(t, m, id)
 }
