@@ -1,6 +1,6 @@
 # `make` alone lists what there is to make.
 .DEFAULT_GOAL := help
-.PHONY: help build image run test integration race lint vulnerabilities fuzz sim torture strikes disque-suite compare performance ratios against-libraries outbox-speed profile pgo pictures notices release packages ci ci-all clean
+.PHONY: help build image run test integration race lint vulnerabilities fuzz sim torture strikes disque-suite compare performance ratios more-nodes against-libraries outbox-speed profile pgo pictures notices release packages ci ci-all clean
 
 FUZZSECONDS ?= 600
 SIMTIME ?= 60m
@@ -73,6 +73,10 @@ performance: build ## measure the rates in docs/performance.md, and write them t
 
 ratios: build ## measure the ratios to Redis in docs/performance.md, and write them there; OLDER=0.6:disqo=path/to/disqo
 	bash .ci/performance --ratios "$(OLDER)"
+
+more-nodes: build ## print what 3, 5 and 9 nodes do with the same CPU for each, beside NATS JetStream (25 minutes, Linux, Docker)
+	CGO_ENABLED=0 GOBIN=$(CURDIR)/bin go install github.com/nats-io/nats-server/v2@v2.15.3
+	go run -C bench/nodes . $(OPTIONS)
 
 against-libraries: build ## print how fast the packages are against asynq, Sidekiq, node-redis, Celery and Laravel on Redis, and tasks against jobs (15 minutes)
 	go run -C bench/asynq . -jobs 0.5
