@@ -15,11 +15,11 @@ type load struct {
 	cluster *cluster
 	queues  []queue
 
-	added, done      atomic.Int64
-	adders, workers  sync.WaitGroup
-	fail             context.CancelCauseFunc
-	connections      []connection
-	numberOfLastCall atomic.Int64
+	added, done     atomic.Int64
+	adders, workers sync.WaitGroup
+	fail            context.CancelCauseFunc
+	connections     []connection
+	calls           atomic.Int64
 }
 
 type queue struct {
@@ -83,7 +83,7 @@ func (l *load) start(ctx context.Context, stopAdding <-chan struct{}, prefix str
 		if err != nil {
 			return err
 		}
-		for range producers {
+		for range *callers {
 			l.adders.Go(func() { l.produce(ctx, stopAdding, c, q) })
 		}
 	}
@@ -107,7 +107,7 @@ func (l *load) produce(ctx context.Context, stop <-chan struct{}, c connection, 
 			return
 		case q.places <- struct{}{}:
 		}
-		if err := c.add(ctx, q.name, l.numberOfLastCall.Add(1)); err != nil {
+		if err := c.add(ctx, q.name, l.calls.Add(1)); err != nil {
 			l.fail(fmt.Errorf("adding a job: %w", err))
 			return
 		}
@@ -116,7 +116,7 @@ func (l *load) produce(ctx context.Context, stop <-chan struct{}, c connection, 
 }
 
 func (l *load) work(ctx context.Context, c connection, q queue) {
-	n := handlers
+	n := *callers
 	if l.setup.slow {
 		n = 1
 	}

@@ -27,9 +27,10 @@ var (
 	directives = flag.String("directives", "", "further arguments of the broker, such as '--cluster-require-majority yes'")
 	sizeList   = flag.String("nodes", "3,5,9", "sizes of the clusters, separated by commas; ratios are to the first one")
 	cpu        = flag.Float64("cpu", 0.1, "cores for each node; leave at least one core of the machine to the clients")
+	callers    = flag.Int("callers", 32, "goroutines that add jobs in each service, and handlers of its worker")
 	runs       = flag.Int("runs", 3, "how often each cell is measured, with a new cluster")
-	warmUp     = flag.Duration("warm-up", 5*time.Second, "how long a load runs before it is measured")
-	duration   = flag.Duration("time", 5*time.Second, "how long a load is measured")
+	warmUp     = flag.Duration("warm-up", 4*time.Second, "how long a load runs before it is measured")
+	duration   = flag.Duration("time", 4*time.Second, "how long a load is measured")
 	only       = flag.String("only", "", "regular expression that selects rows by their names")
 )
 
@@ -64,8 +65,8 @@ func run(ctx context.Context) error {
 	switch {
 	case len(chosen) == 0:
 		return fmt.Errorf("-only: no row matches %q", *only)
-	case *runs < 1 || *duration <= 0 || *cpu < cpuMin:
-		return fmt.Errorf("-runs and -time must be positive, and -cpu at least %g", cpuMin)
+	case *runs < 1 || *callers < 1 || *duration <= 0 || *cpu < cpuMin:
+		return fmt.Errorf("-runs, -callers and -time must be positive, and -cpu at least %g", cpuMin)
 	}
 	if err := makeImage(ctx); err != nil {
 		return err

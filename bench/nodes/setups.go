@@ -8,8 +8,6 @@ import (
 
 const (
 	services   = 18 // each has a client that produces, and one that works
-	producers  = 32 // goroutines of a service
-	handlers   = 32
 	bodySize   = 512
 	unfinished = 2000 // the producers of a queue wait while it has so many jobs
 	configured = 3    // addresses that the production guide gives to a client
