@@ -12,6 +12,7 @@ type LinkState struct {
 	Up       bool          // there is an established link, and the peer is not silent for lack of its own
 	PingSent unit.Millis   // ms: oldest ping or dial that is still unanswered, 0 if there is none
 	Pong     unit.Millis   // ms: last answer of the peer (see link_oneway.go), 0 if there was none
+	HeardAt  unit.Millis   // ms: when the peer's own link last brought something, 0 without a link
 	RTT      time.Duration // of the last answer
 	Outbox   int           // bytes that wait to be sent
 	Delayed  bool          // the peer is behind with reading bulk, although the window may have room
@@ -43,6 +44,7 @@ func (l *Links) State(id nodeset.ID) LinkState {
 	p.mu.Unlock()
 	if k := p.link.Load(); k != nil && !oneWay {
 		s.Up = true
+		s.HeardAt = min(unit.Millis(p.inboundAt.Load()), l.o.Now())
 		s.Session = k.session
 		s.Outbox = int(k.out.size())
 		s.Boot = k.boot

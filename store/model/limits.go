@@ -38,6 +38,8 @@ type Links interface {
 	Room(node nodeset.Node) int
 	// Lag returns how long the link takes to answer, in milliseconds, and whether there is a link.
 	Lag(node nodeset.Node) (ms unit.Millis, up bool)
+	// Silence returns for how many milliseconds nothing has come from the node.
+	Silence(node nodeset.Node) unit.Millis
 	// IsClear reports whether a large body or result may follow now.
 	IsClear(node nodeset.Node) bool
 	// LineUp asks for a call of Shard.UseTurn when it may. The call can be left out, so the job's timer must ask again.

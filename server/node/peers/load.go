@@ -52,6 +52,11 @@ func (l Load) Lag(peer nodeset.Node) (ms unit.Millis, up bool) {
 	return ms, link.Up
 }
 
+// Silence implements model.Links.
+func (l Load) Silence(peer nodeset.Node) unit.Millis {
+	return max(0, l.Peers.clock.Now()-l.Peers.Link(peer).HeardAt)
+}
+
 // HaveRoom reports whether bulk may follow to all of some peers. It waits for none that does not answer.
 func (p *Peers) HaveRoom(peers nodeset.Set) bool {
 	for peer := range peers.And(p.view.Load().Available()).Each {

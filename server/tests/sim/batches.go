@@ -56,6 +56,9 @@ func (b *batch) receive() {
 		l.noteRelink()
 		l.to.links.options.Opened(l.from.id, b.session)
 	}
+	if back := l.to.links.to(l.from.id); back != nil {
+		back.heardAt = l.to.clock()
+	}
 	kind := byte(frameType(b.frames[0]))
 	for i, data := range b.frames {
 		s.hash.add(uint64(s.now), uint64(l.from.num), uint64(l.to.num), uint64(kind))

@@ -276,6 +276,7 @@ type link struct {
 	failedDials  uint                // since the last connection
 	dials        int                 // number of the last attempt to connect
 	pong         unit.Millis         // the last reply of the peer, by the clock of from
+	heardAt      unit.Millis         // when the link in the other direction last brought a frame
 	inFlight     int64               // bytes on their way
 	unsynced     [][]byte            // messages that wait for the log
 	logWaiter    replication.LogWait // waits for the last of them
@@ -358,6 +359,7 @@ func (ls *links) State(id nodeset.ID) (st replication.LinkState) {
 	st = replication.LinkState{Up: l.up, Pong: l.pong, Refused: l.refused, ClosedAt: l.closedAt}
 	if l.up {
 		st.Session = l.session
+		st.HeardAt = l.heardAt
 		st.Outbox = int(l.inFlight)
 		st.Pong = l.lastAnswer()
 		st.Boot = l.to.node.Self.StartID

@@ -28,9 +28,10 @@ const bulkBytes = 128 << 10
 // idleLinks stands in if Limits has no Links.
 type idleLinks struct{ table *table.Table }
 
-func (idleLinks) Room(nodeset.Node) int         { return model.MaxOutbox }
-func (idleLinks) IsClear(nodeset.Node) bool     { return true }
-func (idleLinks) LineUp(nodeset.Node, jobid.ID) {}
+func (idleLinks) Room(nodeset.Node) int            { return model.MaxOutbox }
+func (idleLinks) Silence(nodeset.Node) unit.Millis { return model.MaxTime }
+func (idleLinks) IsClear(nodeset.Node) bool        { return true }
+func (idleLinks) LineUp(nodeset.Node, jobid.ID)    {}
 func (l idleLinks) Lag(node nodeset.Node) (unit.Millis, bool) {
 	return 0, l.table.View().Available().Has(node)
 }
@@ -96,9 +97,12 @@ func (s *Shard) withoutLink(nodes nodeset.Set) (down nodeset.Set) {
 // slowestCopy is the speed below which a link is not taken for working, in bytes per millisecond.
 const slowestCopy = 1000
 
+// busyWait is for how many milliseconds a node that is heard counts as busy, and is not replaced.
+const busyWait = 400
+
 // standIns returns the nodes that may be asked for a copy of a job because others have not answered for so many milliseconds. A
-// node qualifies only if it would have answered twice by now. Otherwise the network is slow, and another copy would add to that. In a
-// busy cluster some node always seems fast, so none qualifies while most are close to that limit.
+// node qualifies only if it would have answered twice by now. Otherwise the network is slow, and another copy would add to that.
+// For the same reason, a late node that sends other messages gets more time.
 func (s *Shard) standIns(h jobid.Handle, waited unit.Millis) (prompt nodeset.Set) {
 	large := s.takesTurns(h)
 	underWay := s.Table.Sent(h)
@@ -106,19 +110,16 @@ func (s *Shard) standIns(h jobid.Handle, waited unit.Millis) (prompt nodeset.Set
 		underWay = s.Table.Pending(h)
 	}
 	waited -= unit.Millis(int64(s.Table.Slot(h).BodyLen()) * int64(underWay.Len()) / slowestCopy)
-	others := s.Table.View().Available().Minus(s.Table.Holders(h))
-	slow := 0
-	for n := range others.Each {
-		lag, _ := s.links().Lag(n)
-		if queues := large && !s.links().IsClear(n); 2*lag < waited && !queues {
-			prompt = prompt.With(n)
-		}
-		if 4*lag >= waited {
-			slow++
+	for n := range underWay.Each {
+		if waited < busyWait && s.links().Silence(n) < waited {
+			return prompt
 		}
 	}
-	if slow > max(1, others.Len()/2) {
-		return nodeset.Set{}
+	for n := range s.Table.View().Available().Minus(s.Table.Holders(h)).Each {
+		queues := large && !s.links().IsClear(n)
+		if lag, _ := s.links().Lag(n); 2*lag < waited && !queues {
+			prompt = prompt.With(n)
+		}
 	}
 	return prompt
 }

@@ -42,14 +42,22 @@ func TestStandInsAreLimited(t *testing.T) {
 	require.Equal(t, 3, m.Sent[wire.KindReplJob])
 }
 
-// In a busy cluster, an answer may take several times as long as a ping.
-func TestBusyClusterAsksNoStandIn(t *testing.T) {
+// A node that is late but sends other messages is only busy, and gets more time than a silent one.
+func TestBusyNodeIsReplacedLater(t *testing.T) {
 	t.Parallel()
-	m := storetest.NewMesh(t, 9)
-	m.Nodes[0].SlowLinks(70).LagMs = 20
-	m.Nodes[0].Add(m.Spec("q", "b", 3, 2, 300))
-	m.Pass(1000)
-	require.Equal(t, 2, m.Sent[wire.KindReplJob])
+	for _, c := range []struct {
+		delay  unit.Millis
+		heard  bool
+		copies int
+	}{{300, false, 3}, {300, true, 2}, {2000, true, 3}} {
+		m := storetest.NewMesh(t, 9)
+		links := m.Nodes[0].SlowLinks(c.delay)
+		links.LagMs = 0
+		links.Heard = c.heard
+		m.Nodes[0].Add(m.Spec("q", "b", 3, 2, 300))
+		m.Pass(5000)
+		require.Equal(t, c.copies, m.Sent[wire.KindReplJob], "%+v", c)
+	}
 }
 
 // The other holders ask a slow node before its copy has arrived. They must not go on counting that copy as missing.

@@ -114,7 +114,7 @@ func (s *Shard) supply(now unit.Millis, q *queues.Queue, n need, shares int, fx 
 	if old || listed {
 		count = min(count, 1)
 	}
-	for begun := len(fx.Outbox.Buf); count > 0 && len(fx.Outbox.Buf)-begun < supplyBytes; count-- {
+	for begun := len(fx.Outbox.Buf); count > 0 && q.Len() > stock && len(fx.Outbox.Buf)-begun < supplyBytes; count-- {
 		q.NoteTaker(now, n.node)
 		s.handOver(now, s.nextFor(now, q, stock, n.node), n.node, fx)
 	}

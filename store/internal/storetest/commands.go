@@ -199,6 +199,7 @@ func ShardWithAllStates(t testing.TB) (*Shard, []jobid.ID) {
 type BusyLinks struct {
 	RoomBytes int
 	LagMs     unit.Millis
+	Heard     bool                     // the peers send other messages all the time
 	Line      map[jobid.ID]nodeset.Set // the links for which each job has lined up
 }
 
@@ -209,6 +210,13 @@ func (l *BusyLinks) LineUp(node nodeset.Node, id jobid.ID) {
 		l.Line = map[jobid.ID]nodeset.Set{}
 	}
 	l.Line[id] = l.Line[id].With(node)
+}
+
+func (l *BusyLinks) Silence(nodeset.Node) unit.Millis {
+	if l.Heard {
+		return 0
+	}
+	return model.MaxTime
 }
 
 func (l *BusyLinks) Room(nodeset.Node) int { return l.RoomBytes }
