@@ -60,9 +60,13 @@ func (s setup) measure(ctx context.Context, c *cluster, prefix string) (sample, 
 
 func (l *load) start(ctx context.Context, stopAdding <-chan struct{}, prefix string) error {
 	s := l.setup
-	adders, workers, backlog := services, services, unfinished
+	adders := services
+	workers := services
+	backlog := unfinished
 	if s.slow {
-		adders, workers, backlog = 1, len(l.cluster.nodes), slowBacklog
+		adders = 1
+		workers = len(l.cluster.nodes)
+		backlog = slowBacklog
 	}
 	for i := range s.queues {
 		q := queue{fmt.Sprintf("%s-%d", prefix, i), make(chan struct{}, backlog)}

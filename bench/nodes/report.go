@@ -71,7 +71,8 @@ func (r *report) String() string {
 // table has a column for each size, and one that divides the last by the first.
 func (r *report) table(title, format string, figure func(sample) float64) string {
 	var b strings.Builder
-	first, last := r.sizes[0], r.sizes[len(r.sizes)-1]
+	first := r.sizes[0]
+	last := r.sizes[len(r.sizes)-1]
 	fmt.Fprintf(&b, "| %s |", title)
 	for _, size := range r.sizes {
 		fmt.Fprintf(&b, " %d nodes |", size)

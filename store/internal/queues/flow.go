@@ -24,7 +24,8 @@ const (
 // Stock returns how many jobs at the front of a queue are not for the request of another node, because the consumers here will take
 // them soon. arrived counts only those that have come from other nodes. polls says that no consumer of that node waits.
 func (q *Queue) Stock(now unit.Millis, polls bool) (all, arrived int) {
-	c, sup := q.consumption, q.supply
+	c := q.consumption
+	sup := q.supply
 	if c == nil || planted.Is(planted.NoStock) {
 		return 0, 0
 	}
@@ -83,6 +84,7 @@ func (q *Queue) Flow(now unit.Millis) (to nodeset.Set, flows bool) {
 
 // MayOvertake reports whether the order across nodes allows a queued job to go before an earlier one.
 func (s *Registry) MayOvertake(h, earlier jobid.Handle) bool {
-	a, b := s.rankOf(h), s.rankOf(earlier)
+	a := s.rankOf(h)
+	b := s.rankOf(earlier)
 	return a.priority == b.priority && (a.ctime-b.ctime).Millis() < ageTolerance
 }

@@ -243,7 +243,8 @@ func (s *Registry) RefuseSupplied(now unit.Millis, name string, from nodeset.Nod
 // HasIdleConsumer reports whether a consumer waits for jobs of a queue, or has found none and is likely to come back soon. That is not
 // so for a slow worker that has got a job since.
 func (q *Queue) HasIdleConsumer(now unit.Millis) bool {
-	sup, c := q.supply, q.consumption
+	sup := q.supply
+	c := q.consumption
 	if q.waiters.len > 0 || sup == nil {
 		return q.waiters.len > 0
 	}
