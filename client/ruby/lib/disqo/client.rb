@@ -38,7 +38,7 @@ module Disqo
       raise ArgumentError, "spread is true or false, not #{spread.inspect}" unless [true, false, nil].include?(spread)
 
       @url = Options.value(url) || Options.url || DEFAULT_URL
-      @nodes = Nodes.new(@url, Options.given(redis), logger, discover: discover, spread: spread)
+      @nodes = Nodes.new(@url, Options.given(redis), discover: discover, spread: spread, logger: logger)
       @router = Router.new(@nodes, logger)
       @logger = logger
       @settings = Settings.new(self)

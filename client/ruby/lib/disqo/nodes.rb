@@ -1,5 +1,6 @@
 # frozen_string_literal: true
 
+require "logger"
 require_relative "addresses"
 require_relative "node"
 require_relative "ranks"
@@ -26,7 +27,7 @@ module Disqo
     State = Struct.new(:node, :failures, :not_before, :list_at, :in_doubt, :probe)
 
     # Takes what Client.new takes.
-    def initialize(urls, options, logger, discover: true, spread: false)
+    def initialize(urls, options, discover: true, spread: false, logger: Logger.new($stderr))
       @addresses = Addresses.new(urls, options, DEFAULT_PORT)
       @discover = discover && @addresses.discover?
       @ranks = (Ranks.new if @addresses.spread? || spread)
