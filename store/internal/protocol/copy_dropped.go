@@ -77,5 +77,7 @@ func (s *Shard) onDropped(now unit.Millis, from nodeset.Node, m *wire.Dropped, f
 			s.noteRefusal(now, from)
 		}
 		s.Queues.Reschedule(h, func() { c.CancelDrain() }) // the next round asks another node
+	case s.Table.View().IsLeaving() && c.Is(table.FlagDraining) && !m.Asked: // the next node is random, and may refuse too
+		s.Queues.Reschedule(h, func() { c.Schedule(min(c.ActAt(), now+drainPause)) })
 	}
 }

@@ -58,8 +58,11 @@ func (l *Leaving) Drain(now unit.Millis, cursor *model.Cursor, fx *model.Effects
 	}
 }
 
-// drainWait is how long a node has to take a copy, in milliseconds.
-const drainWait = 2000
+// The times of a drain, in milliseconds.
+const (
+	drainWait  = 2000 // for a node to take a copy
+	drainPause = 200  // after a refusal
+)
 
 // drainJob asks another node to take over this node's copy of a job. The job stays here until that node confirms.
 func (l *Leaving) drainJob(now unit.Millis, h jobid.Handle, fx *model.Effects) {

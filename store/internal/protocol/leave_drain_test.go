@@ -249,6 +249,31 @@ func TestDrainAfterRefusal(t *testing.T) {
 	require.Equal(t, 1, m.CountInState(id, "queued"))
 }
 
+// Each attempt asks a random node, so a job that most nodes refuse needs many.
+func TestDrainFindsTheOnlyNodeThatTakesAJob(t *testing.T) {
+	t.Parallel()
+	m := storetest.NewMesh(t, 5)
+	for _, n := range m.Nodes[1:4] {
+		n.Apply(func(s *protocol.Shard) {
+			require.NoError(t, s.SetPause(m.Now, []byte("q"), model.PauseIn, false, &n.Fx))
+		})
+	}
+	n := m.Nodes[0]
+	ids := make([]jobid.ID, 100)
+	for i := range ids {
+		ids[i], _ = n.Add(m.Spec("q", "b", 1, 1, 300))
+	}
+	n.S.Table.View().Departure = model.Leaves
+	m.UpdateViews()
+	for range 150 {
+		n.Apply(func(s *protocol.Shard) { s.Leaving.Drain(m.Now, model.WholeWalk(), &n.Fx) })
+		m.Pass(100)
+	}
+	for _, id := range ids {
+		require.Equal(t, []string{"", "", "", "", "queued"}, m.States(id))
+	}
+}
+
 // A node has an orphan ack. It asks a node that does not know the job, and then the node that leaves or stops. Between
 // the two questions, the second node has handed the job over to the first. So the first must hear of the
 // acknowledgement too.
