@@ -102,7 +102,7 @@ const busyWait = 400
 
 // standIns returns the nodes that may be asked for a copy of a job because others have not answered for so many milliseconds. A
 // node qualifies only if it would have answered twice by now. Otherwise the network is slow, and another copy would add to that.
-// For the same reason, a late node that sends other messages gets more time.
+// Several late nodes that send other messages are a sign of overload too, so they get more time.
 func (s *Shard) standIns(h jobid.Handle, waited unit.Millis) (prompt nodeset.Set) {
 	large := s.takesTurns(h)
 	underWay := s.Table.Sent(h)
@@ -111,7 +111,7 @@ func (s *Shard) standIns(h jobid.Handle, waited unit.Millis) (prompt nodeset.Set
 	}
 	waited -= unit.Millis(int64(s.Table.Slot(h).BodyLen()) * int64(underWay.Len()) / slowestCopy)
 	for n := range underWay.Each {
-		if waited < busyWait && s.links().Silence(n) < waited {
+		if underWay.Len() > 1 && waited < busyWait && s.links().Silence(n) < waited {
 			return prompt
 		}
 	}

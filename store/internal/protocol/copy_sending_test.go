@@ -42,7 +42,7 @@ func TestStandInsAreLimited(t *testing.T) {
 	require.Equal(t, 3, m.Sent[wire.KindReplJob])
 }
 
-// A node that is late but sends other messages is only busy, and gets more time than a silent one.
+// Nodes that are late but send other messages are only busy, and get more time than silent ones.
 func TestBusyNodeIsReplacedLater(t *testing.T) {
 	t.Parallel()
 	for _, c := range []struct {
@@ -58,6 +58,18 @@ func TestBusyNodeIsReplacedLater(t *testing.T) {
 		m.Pass(5000)
 		require.Equal(t, c.copies, m.Sent[wire.KindReplJob], "%+v", c)
 	}
+}
+
+// A node with a stalled disk is heard too. If it is the only late one, the producer's timeout must not pass.
+func TestOnlyLateNodeIsReplacedAtOnce(t *testing.T) {
+	t.Parallel()
+	m := storetest.NewMesh(t, 9)
+	links := m.Nodes[0].SlowLinks(300)
+	links.LagMs = 0
+	links.Heard = true
+	m.Nodes[0].Add(m.Spec("q", "b", 2, 2, 300))
+	m.Pass(60)
+	require.Equal(t, 2, m.Sent[wire.KindReplJob])
 }
 
 // The other holders ask a slow node before its copy has arrived. They must not go on counting that copy as missing.
