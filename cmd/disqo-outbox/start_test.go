@@ -109,6 +109,24 @@ server_round_robin = 1
 	require.Len(t, take(t, broker.Dial(t), "q"), 3000)
 }
 
+// Each relay draws its node, so one of several uses another one than it was given.
+func TestSpread(t *testing.T) {
+	t.Parallel()
+	d := startPostgres(t).newDatabase(t)
+	given := servertest.Exec(t)
+	other := servertest.Exec(t)
+	servertest.JoinAt(t, given.Addr, other.Addr)
+	c := other.Dial(t)
+	for relays := 0; c.Do("QLEN", "q") == ":0\r\n"; relays++ {
+		require.Less(t, relays, 40, "all relays use the given node")
+		t.Run("relay", func(t *testing.T) {
+			d.fill("q", 1)
+			startRelay(t, d.address(), "--to", given.Addr, "--spread")
+			d.awaitCount(0, "true")
+		})
+	}
+}
+
 // checkMetrics also makes sure that the manual and the alerts know the same metrics.
 func checkMetrics(t *testing.T, page string, failed int) {
 	require.Contains(t, page, fmt.Sprintf("\ndisqo_outbox_failed_rows %d\n", failed))

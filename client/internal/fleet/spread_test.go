@@ -97,6 +97,23 @@ func TestSpreadWithUnreachableNodes(t *testing.T) {
 	})
 }
 
+// Nodes announce IP addresses, but their certificates have only the configured name.
+func TestSpreadWithTLS(t *testing.T) {
+	t.Parallel()
+	ca := servertest.NewAuthority(t)
+	nodes := startCluster(t, withTLS(ca, "localhost")...)
+	newScenario(t, languages, nodes[0]).step("spread", func(t *testing.T, a *app) {
+		a.Nodes = []string{nodes[0].tlsAddr(t)}
+		a.CA = ca.File
+		a.Spread = true
+		spread := &spreadApp{app: a}
+		spread.cover(nodes, func() *spreadClient { return &spreadClient{producer: a.startProducer()} })
+		a.work()
+		spread.addAtEach()
+		a.awaitDone(spread.added)
+	})
+}
+
 // cover starts clients until each node has one.
 func (a *spreadApp) cover(nodes []*node, start func() *spreadClient) {
 	locate := a.locator(nodes)
