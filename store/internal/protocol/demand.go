@@ -107,6 +107,9 @@ func (s *Shard) supply(now unit.Millis, q *queues.Queue, n need, shares int, fx 
 	if old && stock == q.Len() {
 		stock = arrived
 	}
+	if stock > 0 && stock == q.Len() && !n.polls {
+		s.stocks.watch(q)
+	}
 	listed := s.Queues.UsedAsList(q)
 	if stock == q.Len() || !s.canServe(now, q) || n.polls && (q.KeepsLast(now) || listed) {
 		return false

@@ -74,8 +74,19 @@ func TestStockMovesOnWhenItsWorkerStalls(t *testing.T) {
 	w := m.Nodes[2].Block("q")
 	m.Pass(10)
 	require.False(t, w.Claimed)
-	sweepFor(m, 300)
-	m.Pass(2)
+	m.Pass(200)
+	require.True(t, w.Claimed)
+}
+
+// The end of a backlog must not wait long at a node whose fast workers have stopped.
+func TestStockOfFastWorkersMovesOnSoon(t *testing.T) {
+	m := newBacklog(t, 3, 2020)
+	for range 20 {
+		m.Nodes[0].Fetch("q", 100)
+		m.Pass(1)
+	}
+	w := m.Nodes[1].Block("q")
+	m.Pass(5)
 	require.True(t, w.Claimed)
 }
 

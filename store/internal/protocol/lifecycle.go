@@ -75,6 +75,9 @@ func (s *Shard) Next() (at unit.Millis, ok bool) {
 	if s.notices.at != 0 {
 		at = min(at, s.notices.at)
 	}
+	if len(s.stocks.ends) > 0 {
+		at = min(at, s.stocks.next)
+	}
 	at = min(at, s.Claims.due())
 	if s.Table.Keys().HasDisplaced() {
 		at = min(at, max(s.displacedAt, s.Table.TimerTime()))

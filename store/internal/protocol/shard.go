@@ -51,6 +51,7 @@ type Shard struct {
 	reused        wire.Reused        // for messages that are encoded at once
 	spareActions  []ownership.Action // memory for the next decision
 	fairness      fairness
+	stocks        watchedStocks
 	circle        circle
 	locating      locating
 	notices       notices

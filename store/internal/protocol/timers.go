@@ -20,6 +20,7 @@ func (s *Shard) Tick(now unit.Millis, budget int, fx *model.Effects) (more bool)
 	s.tickDisplaced(now, fx)
 	s.tickNotices(now, fx)
 	s.tickStale(now, fx)
+	s.tickStocks(now, fx)
 	s.tickRemovals(now, fx)
 	if s.dropSuperseded(now, budget, fx) {
 		return true

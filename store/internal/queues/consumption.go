@@ -39,6 +39,7 @@ type deliveryRound struct {
 type consumption struct {
 	present, last deliveryRound
 	takenAt       unit.Millis // of the latest job
+	recent        unit.Nanos  // about how long the last recentJobs deliveries took
 	ended, length unit.Millis // of the last round, milliseconds; 0: there was none
 	stuck         bool        // it reached the same job as the round before: consumers fail on it, and get to no other
 
@@ -62,6 +63,7 @@ func (s *Registry) noteTaken(now unit.Millis, q *Queue, h jobid.Handle) {
 	if q.supply != nil && q.supply.stock > 0 {
 		q.supply.stock--
 	}
+	q.consumption.recent += min(max(0, now-q.consumption.takenAt), steadyPause).Nanos() - q.consumption.recent/recentJobs
 	q.consumption.takenAt = now
 	r := &q.consumption.present
 	at := s.rankOf(h)

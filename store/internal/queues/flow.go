@@ -13,6 +13,7 @@ import (
 const (
 	ownShare   = 3    // own jobs stay if the consumers take them within this part of a round
 	stockLasts = 2000 // milliseconds after the last delivery, for which jobs that came for a worker stay unless another one waits
+	recentJobs = 256  // consumers lose their stock if they pause for a quarter of the time that they took for so many jobs
 
 	takersPeriod = 500 // milliseconds; a node counts as a taker for one or two of them
 
@@ -29,7 +30,10 @@ func (q *Queue) Stock(now unit.Millis, polls bool) (all, arrived int) {
 	if c == nil || planted.Is(planted.NoStock) {
 		return 0, 0
 	}
-	pace := c.steadyPace(now)
+	pace := 0
+	if now < q.StockEnd() {
+		pace = c.steadyPace(now)
+	}
 	switch {
 	case sup == nil:
 	case polls && sup.blocks && now-c.takenAt <= stockLasts:
@@ -38,6 +42,11 @@ func (q *Queue) Stock(now unit.Millis, polls bool) (all, arrived int) {
 		arrived = min(int(sup.stock), q.Len(), roundsAhead*pace)
 	}
 	return max(arrived, min(pace/ownShare, q.Len())), arrived
+}
+
+// StockEnd returns when a queue that has a stock gives it to waiting consumers of other nodes, if its own take no job until then.
+func (q *Queue) StockEnd() unit.Millis {
+	return q.consumption.takenAt + min(q.consumption.recent.Millis()/4, steadyPause) + 1
 }
 
 // takers has the nodes that have lately asked for jobs of a queue, and got some.
