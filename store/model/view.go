@@ -29,6 +29,7 @@ import (
 //	Reachable     it is not failed, suspect or leaving             it counts for REPLICATE; see also NeedsLeavers
 //	Available()   it is Reachable and Ready                        it is the first choice for copies and jobs
 //	Full          it is Reachable, but short of memory             it takes no copies
+//	Stopping      it has said that its process is about to end     a pause does not keep its copies out
 //
 //	Failure, from mild to final
 //	Distant       it may be alive, but this node cannot ask it     it may still be delivering its jobs
@@ -42,7 +43,7 @@ import (
 type View struct {
 	Known, Replaced                        nodeset.Set
 	Connected, Ready, Congested, Restarted nodeset.Set
-	Reachable, Full                        nodeset.Set
+	Reachable, Full, Stopping              nodeset.Set
 	Distant, Gone, Ended, Lost             nodeset.Set
 	Gathered                               nodeset.Set
 

@@ -139,6 +139,7 @@ func (d *Draft) addLink(now unit.Millis, m *member) {
 	}
 	v.Known = v.Known.With(m.number)
 	addIf(&v.Ended, m.hasEnded())
+	addIf(&v.Stopping, m.ending)
 	addIf(&v.Lost, m.lost)
 	addIf(&v.Replaced, m.Replaced)
 	addIf(&v.Restarted, link.Up && m.heardID != link.Boot)

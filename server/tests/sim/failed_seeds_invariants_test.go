@@ -17,6 +17,8 @@ var failedWithInvariants = []failedGroup{
 	{"the leader asked twice for a job of a former list", Run, []uint64{1798791000000507}},
 	{"a holder of a dead job stayed pending", Run, []uint64{1798791000000826}},
 	{"the record of a job from a killed node held up a claim for a minute", runComparison, []uint64{94}},
+	{"a paused node refused the last copy of a node that stopped", onlyPart((*sim).compareWithOneNode), []uint64{1799110000000412}},
+	{"a forgotten node offered a dead job to the leader, and did not hear of its KICK", withNodesOfSeed, []uint64{1799110000000450}},
 }
 
 func TestFailedSeedsWithInvariants(t *testing.T) {

@@ -89,6 +89,7 @@ var failedSeeds = []failedGroup{
 	{"a holder began a takeover just after it had ignored the question of a rival", Run, []uint64{1798970000000434}},
 	{"the operator destroyed an isolated node, and expected a copy of its last job", onlyPart((*sim).operate), []uint64{1798970000000771}},
 	{"a delivery that FASTACK had ended was expected to return", withNodesOfSeed, []uint64{1798989973281996}},
+	{"a breaker missed a lease that ended at a follower during a pause", onlyPart((*sim).compareWithOneNode), []uint64{1799110000000397}},
 }
 
 func TestFailedSeeds(t *testing.T) {

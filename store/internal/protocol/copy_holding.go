@@ -24,7 +24,8 @@ func (s *Shard) onReplJob(now unit.Millis, from nodeset.Node, m *wire.ReplJob, f
 	s.noteLateCopy(from, &m.ID)
 	s.mergeReport(now, from, &report{id: m.ID, attributes: m.Attributes, counts: &m.Counts, copy: &m.Copy}, fx)
 	err := model.ErrPaused
-	if q := s.Queues.Lookup([]byte(m.Job.Queue)); q == nil || !s.refusesCopies(q) || s.knows(&m.ID) || m.ForLeader {
+	lastChance := s.Table.View().Stopping.Has(from) // it may have the only copy
+	if q := s.Queues.Lookup([]byte(m.Job.Queue)); q == nil || !s.refusesCopies(q) || s.knows(&m.ID) || m.ForLeader || lastChance {
 		err = s.takeCopy(now, from, &m.Copy, fx)
 	}
 	if err != nil {

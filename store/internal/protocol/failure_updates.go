@@ -239,7 +239,9 @@ func (s *Shard) noteReportedFailure(now unit.Millis, r *report) {
 		return
 	}
 	died := table.IsDead(generationOf(r.attributes)) && !s.hasCrashedTooOften(h) // BURY raises no count, and the breaker ignores crashes
-	if j := s.Table.Slot(h); died || r.counts.Nacks > j.Counts().Nacks || r.counts.Redeliveries > j.Counts().Redeliveries && !r.enqueued {
+	a := s.Table.Attributes(h)
+	backsOff := r.freshReason && !r.enqueued && a != nil && r.attributes != nil && r.attributes.Tries > a.Tries() // a lapsed lease raises no count
+	if j := s.Table.Slot(h); died || backsOff || r.counts.Nacks > j.Counts().Nacks || r.counts.Redeliveries > j.Counts().Redeliveries && !r.enqueued {
 		s.Queues.NoteOutcome(now, h, queues.Failed)
 	}
 }

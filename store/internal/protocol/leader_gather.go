@@ -202,7 +202,9 @@ func (g *Gathering) Wanted(now unit.Millis, from nodeset.Node, ids, wanted []job
 			s.answerAcked(now, h, nodeset.Of(from), from, fx)
 		default:
 			s.shareImport(h, from, fx)
-			s.Queues.AddHolders(h, nodeset.Of(from), fx)
+			if s.Queues.AddHolders(h, nodeset.Of(from), fx) {
+				s.informAgain(now, h, nodeset.Of(from))
+			}
 			if s.Table.Slot(h).LeaderServes() && !s.isGathered(h) {
 				s.noteOwnerless(now, h) // QueueElements passes it over, but the follower may have left it to this node
 			}
