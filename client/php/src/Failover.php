@@ -53,7 +53,7 @@ final class Failover
         try {
             $this->at($node, static fn () => null, greeting: min($limit, $this->connectTimeout));
         } catch (DisqoException) {
-            if ($node->timedOut && $limit >= $this->connectTimeout) {
+            if ($node->timedOut && !$node->hasAnswered && $limit >= $this->connectTimeout) {
                 $this->nodes->spread->timedOut($node);
             }
         }

@@ -37,6 +37,9 @@ final class Node
     /** Whether the node has answered, and not failed since. */
     public bool $works = false;
 
+    /** Whether it has ever answered. Then a timeout does not mean that its address is out of reach. */
+    public bool $hasAnswered = false;
+
     /** How many times in a row the node did not answer, and how many of those were timeouts. */
     public int $failures = 0;
     public int $timeouts = 0;

@@ -181,6 +181,7 @@ final class Nodes
         $node->failures = $node->timeouts = 0;
         $node->notUntil = 0.0;
         $node->works = true;
+        $node->hasAnswered = true;
         $this->needsList = false;
         if ($node->listAt > Clock::now()) {
             return false;

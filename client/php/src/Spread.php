@@ -96,7 +96,7 @@ final class Spread
             if (!$node->needsTrial() || !isset($this->healthy[$node->address])) {
                 return null;
             }
-            if (!$this->isOutOfReach($node->address)) {
+            if ($node->hasAnswered || !$this->isOutOfReach($node->address)) {
                 return $node;
             }
         }

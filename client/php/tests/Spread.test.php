@@ -140,6 +140,26 @@ return [
         }
     },
 
+    'a client returns to its node although a trial has timed out there' => function () use ($nodeOf, $ids, $spreading, $later): void {
+        $nodes = Broker::cluster(2);
+        [$home] = $ids($nodes[1]);
+        do {
+            $client = $spreading([$nodes[0]->address]);
+        } while ($nodeOf($client) !== $home);
+        $nodes[1]->stop();
+        Check::same($ids($nodes[0]), [$nodeOf($client)]);
+        $nodes[1]->start();
+        Check::until('the node is back', fn (): bool => array_column(array_slice($nodes[0]->do('HELLO'), 2), 3) === ['1', '1']);
+        $mark = new AvoidMark("out of reach {$nodes[1]->address}");
+        $mark->set(); // as after a slow start
+        try {
+            $nodeOf($later($client));
+            Check::same($home, $nodeOf($later($client)));
+        } finally {
+            $mark->clear();
+        }
+    },
+
     'Laravel sends a TTL of 100 years, unless the user has set one' => function () use ($connect): void {
         [$broker] = Broker::cluster(1);
         $years = fn (string $id): int => (int) round($broker->show($id, 'ttl') / (365 * 86400));
