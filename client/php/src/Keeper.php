@@ -38,6 +38,12 @@ final class Keeper
     /** Seconds after a time limit in which the worker may fail the job itself, with a trace of where it hung. */
     private const LIMIT_GRACE = 0.5;
 
+    /**
+     * Seconds for the broker to count a crash after a held job's connection has ended. A NACK that overtakes it would
+     * hide the crash. The NACK is needed only if the connection's node has stopped or is sick.
+     */
+    private const CRASH_TIME = 2.0;
+
     /** @var array<string, mixed> */
     private array $settings;
     private Client $client;
@@ -93,6 +99,7 @@ final class Keeper
         }
         if ($this->held && $this->id !== null) {
             $this->client = new Client(...$this->settings); // closes the job's connection, which counts as a crash
+            Clock::sleep(self::CRASH_TIME);
         }
         $this->workerDied(!$this->held);
     }

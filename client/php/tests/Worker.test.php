@@ -3,6 +3,7 @@
 declare(strict_types=1);
 
 use Disqo\Client;
+use Disqo\Clock;
 use Disqo\Consumer;
 use Disqo\DisqoException;
 use Disqo\Job;
@@ -222,6 +223,19 @@ return [
         Check::until('the job runs', fn (): bool => $record->has('begin sleep 600'));
         $worker->end(SIGKILL);
         Check::until('the crash is counted', fn (): bool => $broker->show($id, 'crashes') === 1);
+    },
+
+    'a killed worker: the NACK of its held job leaves the broker time to count the crash' => function (): void {
+        $id = 'D-00000000-AAAAAAAAAAAAAAAAAAAAAAAA-05a1';
+        $job = "*1\r\n*7\r\n+q\r\n+$id\r\n+sleep 600\r\n+tries\r\n:0\r\n+token\r\n:7";
+        $node = new Scripted(['/^GETJOB/' => $job, '/^WORKING/' => ':600', '/^NACK/' => ':1']);
+        [$record, $log] = [new Record(), new Record()];
+        $worker = Process::php('worker.php', $log->file, $node->address, 'q', $record->file, '60', 'held');
+        Check::until('the job runs', fn (): bool => $record->has('begin sleep 600'));
+        $killedAt = Clock::now();
+        $worker->end(SIGKILL);
+        Check::until('the job is given back', fn (): bool => $node->commands->has("NACK $id:7 FREE"));
+        Check::same(true, Clock::now() - $killedAt > 1);
     },
 
     'a held job keeps its connection' => function (): void {
