@@ -14,6 +14,7 @@ const { Client, Worker } = require('disqo');
 
 const LIMIT_MS = 60000;
 const quiet = { warn() {}, error() {} };
+const drawnPorts = new Set();
 
 /** Waits for a condition, and returns its value. */
 async function until(what, condition) {
@@ -35,11 +36,15 @@ async function isFree(port) {
 
 /**
  * Linux takes none of these ports for the local end of a connection. Nodes speak to each other 10,000 above. The tests of
- * the other languages use neither range.
+ * the other languages use neither range. No port is returned twice, because a test may rely on nobody listening there.
  */
 function freePort() {
   return until('a port is free', async () => {
     const port = 1024 + Math.floor(Math.random() * 976);
+    if (drawnPorts.has(port)) {
+      return false;
+    }
+    drawnPorts.add(port);
     return await isFree(port) && await isFree(port + 10000) && port;
   });
 }
