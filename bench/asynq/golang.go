@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"io"
+	"slices"
 	"strconv"
 	"sync"
 	"sync/atomic"
@@ -83,25 +84,82 @@ func goAdds(goroutines int, keys bool) func(context.Context, system, string, int
 	}
 }
 
-// goWorks measures a worker with empty handlers, from its start until it has begun the last job of a backlog.
+// goAddsOrLimit is goAdds, or the rate of goroutines whose adds take exactly as long as two PINGs.
+func goAddsOrLimit(goroutines int) func(context.Context, system, string, int) (float64, error) {
+	return func(ctx context.Context, kind system, addr string, jobs int) (float64, error) {
+		if kind != atLimit {
+			return goAdds(goroutines, withoutKeys)(ctx, kind, addr, jobs)
+		}
+		ping, err := timeOf(ctx, addr, "PING")
+		return float64(goroutines) / (2 * ping.Seconds()), err
+	}
+}
+
+// goWorks measures a worker with empty handlers.
 func goWorks(handlers int) func(context.Context, system, string, int) (float64, error) {
 	return func(ctx context.Context, kind system, addr string, jobs int) (float64, error) {
 		if _, err := goAdds(producers, withoutKeys)(ctx, kind, addr, jobs); err != nil {
 			return 0, err
 		}
-		working, stop := context.WithCancel(ctx)
-		defer stop()
-		var count atomic.Int64
-		var took time.Duration
-		began := time.Now()
-		err := work(working, kind, addr, handlers, func() {
-			if count.Add(1) == int64(jobs) {
-				took = time.Since(began)
-				stop()
-			}
-		})
-		return float64(jobs) / took.Seconds(), errors.Join(err, ctx.Err())
+		return timeWork(ctx, jobs, func(ctx context.Context, handle func()) error { return work(ctx, kind, addr, handlers, handle) })
 	}
+}
+
+// goWorksOrMoves is goWorks, with a plain list in place of asynq.
+func goWorksOrMoves(handlers int) func(context.Context, system, string, int) (float64, error) {
+	return func(ctx context.Context, kind system, addr string, jobs int) (float64, error) {
+		if kind != onRedis {
+			return goWorks(handlers)(ctx, kind, addr, jobs)
+		}
+		c := redis.NewClient(&redis.Options{Addr: addr, PoolSize: handlers})
+		defer c.Close()
+		if err := c.LPush(ctx, queue, slices.Repeat([]any{make([]byte, bodySize)}, jobs)...).Err(); err != nil {
+			return 0, err
+		}
+		return timeWork(ctx, jobs, func(ctx context.Context, handle func()) error {
+			var running sync.WaitGroup
+			errs := make([]error, handlers)
+			for i := range handlers {
+				running.Go(func() { errs[i] = move(ctx, c, handle) })
+			}
+			running.Wait()
+			return errors.Join(errs...)
+		})
+	}
+}
+
+// move is the usual reliable consumer of a list. It runs until ctx ends.
+func move(ctx context.Context, c *redis.Client, handle func()) error {
+	const active = queue + ":active"
+	for {
+		body, err := c.BLMove(ctx, queue, active, "RIGHT", "LEFT", time.Second).Result()
+		if err == nil {
+			handle()
+			err = c.LRem(ctx, active, 1, body).Err()
+		}
+		if ctx.Err() != nil {
+			return nil
+		}
+		if err != nil && !errors.Is(err, redis.Nil) {
+			return err
+		}
+	}
+}
+
+// timeWork returns the rate of a worker, from its start until it has begun the last job of a backlog.
+func timeWork(ctx context.Context, jobs int, run func(ctx context.Context, handle func()) error) (float64, error) {
+	working, stop := context.WithCancel(ctx)
+	defer stop()
+	var count atomic.Int64
+	var took time.Duration
+	began := time.Now()
+	err := run(working, func() {
+		if count.Add(1) == int64(jobs) {
+			took = time.Since(began)
+			stop()
+		}
+	})
+	return float64(jobs) / took.Seconds(), errors.Join(err, ctx.Err())
 }
 
 // work runs a worker until ctx ends.

@@ -15,46 +15,57 @@ import (
 type program struct {
 	name    string
 	systems [2]system // the rate with the first is divided by that with the second
-	jobs    int       // enough for a few seconds
+	jobs    int       // enough for a few seconds on loopback
+	delayed int       // the same with a delay of 1 ms
 	run     func(ctx context.Context, kind system, addr string, jobs int) (rate float64, err error)
 }
 
 var (
 	againstRedis = [2]system{onDisqo, onRedis}
 	againstJobs  = [2]system{asTasks, asJobs}
+	againstLimit = [2]system{onDisqo, atLimit}
 )
 
 var programs = []program{
-	{"Go against asynq, 512 B: 32 goroutines add", againstRedis, 100_000, goAdds(32, withoutKeys)},
-	{"Go: the same with UNIQUE FOR, against `TaskID`", againstRedis, 100_000, goAdds(32, withKeys)},
-	{"Go: one goroutine adds", againstRedis, 10_000, goAdds(1, withoutKeys)},
-	{"Go: 32 empty handlers", againstRedis, 50_000, goWorks(32)},
-	{"Go: one empty handler", againstRedis, 10_000, goWorks(1)},
-	{"Active Job against Sidekiq: `perform_later` in one thread", againstRedis, 5000, script("ruby", "active_job.rb", "add")},
-	{"Active Job: a worker with ten threads", againstRedis, 10_000, script("ruby", "active_job.rb", "work")},
-	{"Celery against its Redis transport: a worker with four processes", againstRedis, 3000, script("/usr/bin/python3", "celery_tasks.py", "work")},
-	{"Laravel against its Redis driver: a worker", againstRedis, 8000, script("php", "laravel.php", "work")},
-	{"Node.js against node-redis, 512 B: 32 concurrent adds, against LPUSH", againstRedis, 200_000, script("node", "node_jobs.js", "add")},
-	{"Node.js: 32 empty handlers, against BLMOVE and LREM", againstRedis, 100_000, script("node", "node_jobs.js", "work")},
-	{"Go, empty tasks against plain jobs: 32 goroutines add", againstJobs, 100_000, goAdds(32, withoutKeys)},
-	{"Go tasks: 32 handlers", againstJobs, 100_000, goWorks(32)},
-	{"Python, empty tasks against plain jobs: one thread adds", againstJobs, 10_000, script("/usr/bin/python3", "python_tasks.py", "add")},
-	{"Python tasks: a worker", againstJobs, 10_000, script("/usr/bin/python3", "python_tasks.py", "work")},
+	{"Go: 32 empty handlers, against BLMOVE and LREM", againstRedis, 100_000, 50_000, goWorksOrMoves(32)},
+	{"Go: one empty handler, against BLMOVE and LREM", againstRedis, 10_000, 1600, goWorksOrMoves(1)},
+	{"Node.js: 32 empty handlers, against BLMOVE and LREM", againstRedis, 100_000, 30_000, script("node", "node_jobs.js", "work")},
+	{"Python: ten empty handlers, against BLMOVE and LREM", againstRedis, 20_000, 10_000, script(python, "python_tasks.py", "work")},
+	{"Go: 32 empty handlers, against asynq", againstRedis, 50_000, 3000, goWorks(32)},
+	{"Active Job against Sidekiq: a worker with ten threads", againstRedis, 10_000, 5000, script("ruby", "active_job.rb", "work")},
+	{"Celery against its Redis transport: a worker with four processes", againstRedis, 3000, 1000, script(python, "celery_tasks.py", "work")},
+	{"Laravel against its Redis driver: a worker", againstRedis, 8000, 800, script("php", "laravel.php", "work")},
+	{"Go: 32 goroutines add, against the limit of two round trips", againstLimit, 0, 30_000, goAddsOrLimit(32)},
+	{"Go: 32 goroutines add, against asynq", againstRedis, 100_000, 30_000, goAdds(32, withoutKeys)},
+	{"Go: the same with UNIQUE FOR, against `TaskID`", againstRedis, 100_000, 20_000, goAdds(32, withKeys)},
+	{"Go: one goroutine adds, against asynq", againstRedis, 10_000, 800, goAdds(1, withoutKeys)},
+	{"Node.js: 32 concurrent adds, against LPUSH", againstRedis, 200_000, 30_000, script("node", "node_jobs.js", "add")},
+	{"Active Job against Sidekiq: `perform_later` in one thread", againstRedis, 5000, 800, script("ruby", "active_job.rb", "add")},
+	{"Go tasks against plain jobs: 32 goroutines add", againstJobs, 100_000, 30_000, goAdds(32, withoutKeys)},
+	{"Go tasks: 32 handlers", againstJobs, 100_000, 30_000, goWorks(32)},
+	{"Python tasks against plain jobs: one thread adds", againstJobs, 10_000, 800, script(python, "python_tasks.py", "add")},
+	{"Python tasks: a worker", againstJobs, 10_000, 2000, script(python, "python_tasks.py", "work")},
 }
 
-const runMax = 10 * time.Minute
+const (
+	python = "/usr/bin/python3" // it has Debian's packages
+	runMax = 10 * time.Minute
+)
 
 // measure runs a program with new servers, and returns its jobs per second.
-func (p program) measure(ctx context.Context, kind system, size int) (float64, error) {
+func (p program) measure(ctx context.Context, kind system, on setup) (float64, error) {
 	ctx, cancel := context.WithTimeout(ctx, runMax)
 	defer cancel()
-	var s servers
+	s := servers{setup: on}
 	defer s.stop()
-	if err := s.start(ctx, kind, size); err != nil {
+	if err := s.start(ctx, kind); err != nil {
 		return 0, err
 	}
-	jobs := max(2, int(float64(p.jobs)**share))
-	return p.run(ctx, kind, s.addrs[0], jobs)
+	jobs := float64(p.jobs)
+	if on.delay > 0 {
+		jobs = float64(p.delayed) / max(1, on.delay.Seconds()*1000)
+	}
+	return p.run(ctx, kind, s.addrs[0], max(2, int(jobs**share)))
 }
 
 // script runs a file in the folder programs. Its last word of output is the rate.
