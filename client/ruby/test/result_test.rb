@@ -38,7 +38,8 @@ class ResultTest < DisqoTest
   end
 
   def test_refused_results_are_reported
-    errors = ["BADID Invalid Job ID format.", "OOM no room", "TRYAGAIN later"]
+    # The first attempt goes with a fetch. The second one decides what becomes of the result.
+    errors = ["BADID Invalid Job ID format.", "OOM no room", "TRYAGAIN later"].flat_map { |error| [error, error] }
     refusing = client(proxy(@broker) { |words| errors.shift if words.include?("RESULT") }.url)
     assert_equal [nil, nil, "c"], results("a", "b", "c", through: refusing)
     assert_match(/version 0.2.*no room/m, @log.string)

@@ -19,9 +19,10 @@ module Disqo
     WAIT_LIMIT = 5   # seconds that one WAITJOB waits; a node that hangs is noticed only after them
     DEFAULT_URL = "disqo://127.0.0.1:7711"
     GETJOB = %w[GETJOB WITHTRIES WITHCOUNTERS WITHTOKEN WITHKICKS].freeze
+    HELD = %w[WITHCRASHES HELD].freeze
     ID = %r{\AD-\h{8}-[A-Za-z0-9+/]{24}-\h{4}\z}
     LOOKUPS_MAX = 10 # how often cancel_key looks for a job that is replaced before it can be cancelled
-    private_constant :WAIT_LIMIT, :DEFAULT_URL, :GETJOB, :LOOKUPS_MAX, :ID
+    private_constant :WAIT_LIMIT, :DEFAULT_URL, :GETJOB, :HELD, :LOOKUPS_MAX, :ID
 
     attr_reader :logger
 
@@ -39,9 +40,9 @@ module Disqo
 
       @url = Options.value(url) || Options.url || DEFAULT_URL
       @nodes = Nodes.new(@url, Options.given(redis), discover: discover, spread: spread, logger: logger)
-      @router = Router.new(@nodes, logger)
-      @logger = logger
       @settings = Settings.new(self)
+      @router = Router.new(@nodes, @settings, logger)
+      @logger = logger
     end
 
     # Adds a job, and returns its id. The options are those of ADDJOB, with times in seconds:
@@ -158,35 +159,45 @@ module Disqo
     # Returns what QSET has set for a queue, by the names of QGET. It may be five seconds old.
     def settings(queue) = @settings.of(queue.to_s)
 
+    # Like settings, for the options of a new job. It may be a minute old, and the next add refreshes it.
+    # @rbs (String | Symbol) -> Hash[String, untyped]
+    def settings_for_add(queue) = @settings.for_add(queue.to_s) # :nodoc:
+
     # Waits for a job of one of the queues, the first ones first. Returns nil if there is none within the timeout.
     #
     # A held job returns to its queue when its connection ends. So nothing else uses that connection until release.
     def get(*queues, timeout: 2, held: false)
       job = nil
       words = [*GETJOB, "TIMEOUT", (timeout * 1000).ceil]
-      words.push("WITHCRASHES", "HELD") if held
+      words.concat(HELD) if held
       replies = @router.run([[*words, "FROM", *queues]], timeout + ANSWER_LIMIT) do |(rows), connection|
-        job = job_of(connection, rows.first).tap { |got| got.held = held } if rows.is_a?(Array)
+        job = job_of(connection, rows.first, held) if rows.is_a?(Array)
         held && job
       end
       value(replies.first) && job
     end
 
-    # Acknowledges the finished jobs, and fetches up to count jobs that a node has at hand, in one attempt. Returns
-    # whether the node has accepted the report, and the new jobs. It raises no Error.
-    # @rbs (Array[Job], Array[String], Integer, round_robin: bool) -> [bool, Array[Job]]
+    # Acknowledges the finished jobs with their results, and fetches up to count jobs that a node has at hand, in one
+    # attempt. Returns the jobs whose reports the node has accepted, and the new jobs. It raises no Error.
+    #
+    # A held job must come alone, with a count of 0 or 1. The new job is then held too, and takes over its connection.
+    # @rbs (Array[[Job, String?]], Array[String], Integer, round_robin: bool) -> [Array[Job], Array[Job]]
     def exchange(finished, queues, count, round_robin:) # :nodoc:
       node = @nodes.first_candidate
-      return [false, []] unless node && finished.all? { |job| job.node.equal?(node) }
+      return [[], []] unless node && finished.all? { |job, _| job.node.equal?(node) }
 
-      commands = fetches(queues, count, round_robin)
-      commands.unshift(["ACKJOB", *finished.map(&:id)]) if finished.any?
+      first, = finished.first
+      holder = (first.connection if first&.held)
+      held = !holder.nil?
+      reports = reports(finished)
+      commands = reports.map(&:last) + fetches(queues, count, round_robin, held)
       jobs = []
-      results = @router.ask(node, commands, ANSWER_LIMIT) do |replies, connection|
-        replies.grep(Array).flatten(1).each { |row| jobs << job_of(connection, row) }
-        false
+      results = @router.ask(node, commands, holder&.limit || ANSWER_LIMIT, on: holder) do |replies, connection|
+        replies.grep(Array).flatten(1).each { |row| jobs << job_of(connection, row, held) }
+        connection.equal?(holder) || (held && jobs.any?)
       end
-      [results.first.is_a?(Integer), jobs]
+      first.held = false if held && jobs.first&.connection.equal?(holder)
+      [reports.zip(results).flat_map { |(reported, _), reply| reply.is_a?(Integer) ? reported : [] }, jobs]
     end
 
     # Call it once at the end of a held job.
@@ -257,17 +268,30 @@ module Disqo
     # @rbs (String, Refused) -> Refused
     def too_old(what, error) = Refused.new("ERR #{what} needs version 0.6: upgrade all nodes (#{error.message})")
 
+    # Returns each ACKJOB after the jobs that it reports. A result needs a command of its own.
+    # @rbs (Array[[Job, String?]]) -> Array[[Array[Job], Array[String]]]
+    def reports(finished)
+      plain = finished.filter_map { |job, result| job unless result }
+      reports = finished.filter_map { |job, result| [[job], ["ACKJOB", job.id, "RESULT", result]] if result }
+      plain.empty? ? reports : reports.unshift([plain, ["ACKJOB", *plain.map(&:id)]])
+    end
+
     # COUNT takes a job of each queue in turn, so an order of preference needs a command for each job.
-    # @rbs (Array[String], Integer, bool) -> Array[Array[untyped]]
-    def fetches(queues, count, round_robin)
+    # @rbs (Array[String], Integer, bool, bool) -> Array[Array[untyped]]
+    def fetches(queues, count, round_robin, held)
       return [] if count.zero?
 
       size = round_robin || queues.one? ? count : 1
-      [[*GETJOB, "NOHANG", "LOCAL", "COUNT", size, "FROM", *queues]] * (count / size)
+      [[*GETJOB, *(HELD if held), "NOHANG", "LOCAL", "COUNT", size, "FROM", *queues]] * (count / size)
     end
 
-    # @rbs (Connection, Array[untyped]) -> Job
-    def job_of(connection, row) = Job.new(connection, *row).tap { |job| job.client = self }
+    # @rbs (Connection, Array[untyped], bool) -> Job
+    def job_of(connection, row, held)
+      job = Job.new(connection, *row)
+      job.client = self
+      job.held = held
+      job
+    end
 
     # It may change the options.
     def addjob(queue, body, timeout, options)
@@ -286,7 +310,9 @@ module Disqo
       words.concat(unique)
     end
 
-    def default_ttl(queue, delay) = [delay + settings(queue).fetch("ttl", Timing::USUAL_TTL), Timing::TTL_MAX].min
+    def default_ttl(queue, delay)
+      [delay + settings_for_add(queue).fetch("ttl", Timing::USUAL_TTL), Timing::TTL_MAX].min
+    end
 
     # Returns the reply to WAITJOB of the first node that can give one, or an Error that may pass.
     def waitjob(id, over)

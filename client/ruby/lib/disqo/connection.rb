@@ -14,7 +14,7 @@ module Disqo
   # and one before that it was not. This works the same with all versions of the redis gem.
   class Connection
     CONNECT_TIMEOUT = 2
-    FRESH = 1 # seconds after its last use in which a command that cannot be repeated needs no PING before it
+    FRESH = 30 # seconds after its last use in which ADDJOB needs no PING before it
     # Since redis 6, some errors of the gem redis-client pass through untranslated.
     BROKEN = [Redis::BaseError, SystemCallError, IOError, SocketError, OpenSSL::SSL::SSLError,
               *(RedisClient::Error if defined?(RedisClient::Error))].freeze
@@ -30,6 +30,10 @@ module Disqo
     attr_reader :pid
 
     attr_reader :node, :limit, :runs # how often run was called
+
+    # Whether the commands add jobs.
+    # @rbs (Array[Array[untyped]]) -> bool
+    def self.adding?(commands) = commands.last.first == "ADDJOB"
 
     # The limit is how many seconds a reply may take.
     def initialize(node, limit)
@@ -60,8 +64,11 @@ module Disqo
     end
 
     # Whether the connection can be used again. With certain, the next command cannot be repeated.
-    def ready?(certain)
-      return true if Timing.now - @used < (certain ? FRESH : IDLE) && (!certain || @wire.quiet?)
+    def ready?(certain, adding: false)
+      return false if @closed
+
+      recent = Timing.now - @used < (adding ? FRESH : IDLE)
+      return true if recent && (!certain || @wire.quiet?)
 
       hurried(PING_LIMIT) { exchange([["PING"]]) }
       !@closed
@@ -141,21 +148,33 @@ module Disqo
 
     # Disqo 0.2 does not know WITHTRIES, 0.3 WITHKICKS, and 0.4 WITHCRASHES and LOCAL. The old node may be the leader
     # behind this one, so its upgrade need not end the connection.
+    #
+    # Reports may come before the GETJOBs. They are sent only once.
     def get(commands)
       @unknown.delete_if { |_, time| time < Timing.now }
-      loop do
-        replies = exchange(@unknown.empty? ? commands : commands.map { |words| without_unknown(words) })
-        return replies if !replies.last.is_a?(Refused) || replies.any?(Array)
-
-        option = replies.last.message[/syntax error: '(WITHTRIES|WITHKICKS|WITHCRASHES|LOCAL)'/, 1]
-        return replies if option.nil? || @unknown.key?(option)
-
+      reports = commands.take_while { |words| words.first != "GETJOB" }
+      fetches = commands.drop(reports.size)
+      replies = exchange(reports + fetches.map { |words| without_unknown(words) })
+      while (option = newly_unknown(replies))
         @unknown[option] = Timing.now + ASK_AGAIN
+        replies[reports.size..] = exchange(fetches.map { |words| without_unknown(words) })
       end
+      replies
+    end
+
+    # Returns the option because of which no GETJOB has brought a job, unless that was left out already.
+    # @rbs (Array[untyped]) -> String?
+    def newly_unknown(replies)
+      return if !replies.last.is_a?(Refused) || replies.any?(Array)
+
+      option = replies.last.message[/syntax error: '(WITHTRIES|WITHKICKS|WITHCRASHES|LOCAL)'/, 1]
+      option unless @unknown.key?(option)
     end
 
     # @rbs (Array[untyped]) -> Array[untyped]
     def without_unknown(words)
+      return words if @unknown.empty?
+
       options = words.take_while { |word| word != "FROM" }
       (options - @unknown.keys) + words.drop(options.size)
     end

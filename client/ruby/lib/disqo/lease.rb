@@ -19,6 +19,8 @@ module Disqo
     # When another worker may get the job, by the clock of Timing.
     attr_reader :ends
 
+    attr_reader :job # :nodoc:
+
     # With a LeaseWatch, the lease gets its thread only if it lasts until the first WORKING.
     def initialize(client, job, watch = nil)
       @client = client

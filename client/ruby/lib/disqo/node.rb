@@ -25,8 +25,10 @@ module Disqo
 
     # Runs commands as Connection#run does. Without certain, the commands may run twice. The block gets the replies and
     # the connection. If it returns true, no other command uses that connection until it is released.
-    def run(commands, limit, certain: false, within: nil)
-      connection = take(limit, certain)
+    #
+    # With on, it uses that connection if it is still open. The caller must have kept it in this way.
+    def run(commands, limit, certain: false, within: nil, on: nil)
+      connection = on&.ready?(certain) ? on : take(limit, certain, adding: Connection.adding?(commands))
       begin
         replies = connection.run(commands, within: within)
       rescue Unanswered => e
@@ -57,9 +59,9 @@ module Disqo
     def idle(limit, pid = Process.pid) = (@idle[pid] ||= {})[limit] ||= []
 
     # If the connection that was used last has ended, the older ones are not worth a check, which may take time.
-    def take(limit, certain)
+    def take(limit, certain, adding: false)
       connection = @mutex.synchronize { idle(limit).pop } or return connect(limit)
-      return connection if connection.ready?(certain)
+      return connection if connection.ready?(certain, adding: adding)
 
       @mutex.synchronize { idle(limit).slice!(0..) }.each(&:close)
       connect(limit)

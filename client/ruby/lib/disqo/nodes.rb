@@ -2,6 +2,7 @@
 
 require "logger"
 require_relative "addresses"
+require_relative "errand"
 require_relative "node"
 require_relative "ranks"
 
@@ -20,7 +21,8 @@ module Disqo
     PROBE_POLL = 0.01  # seconds between two looks at the running probes
     SILENT_PAUSE_MAX = 60 # seconds for which a node that keeps timing out is avoided
     FIRST_PROBE_WAIT = 0.1 # seconds for which a call with spread waits for the first answer of its best node
-    private_constant :PROBE_LIMIT, :PROBE_POLL, :SILENT_PAUSE_MAX, :FIRST_PROBE_WAIT
+    HELLO = %w[HELLO].freeze
+    private_constant :PROBE_LIMIT, :PROBE_POLL, :SILENT_PAUSE_MAX, :FIRST_PROBE_WAIT, :HELLO
 
     # What is known about a node: failures in a row, when it may be used again, when it is asked for the others,
     # whether it is in doubt, and the thread of its last probe.
@@ -91,17 +93,27 @@ module Disqo
     end
 
     # Notes that a node works. From time to time, asks it for the others, on one of its connections with this limit.
-    def answered(node, limit = LIST_LIMIT)
+    # With ask: false, that is left to the errands of a later call.
+    def answered(node, limit = LIST_LIMIT, ask: true)
       due = @mutex.synchronize do
         next unless (state = state(node))
 
         state.failures = 0
         state.not_before = 0
         state.in_doubt = false
-        state.list_at = Timing.now + LIST_AGAIN if state.list_at <= Timing.now
+        state.list_at <= Timing.now
       end
-      list(node, limit) if due && @discover
-      close_idle(node) if due && @ranks
+      return unless due
+
+      refresh(node) { hello(node, limit) } if ask || !@discover
+    end
+
+    # Returns the HELLO that asks this node for the others, if that is due.
+    # @rbs (Node) -> Array[Errand]
+    def errands(node)
+      return [] unless @discover && @mutex.synchronize { due_state(node) }
+
+      [Errand.new(HELLO, ->(reply) { refresh(node) { reply } })]
     end
 
     def size = @mutex.synchronize { @states.size }
@@ -132,7 +144,8 @@ module Disqo
     def approach
       unless @met
         @met = true
-        list(usable.first, LIST_LIMIT)
+        node = usable.first
+        list(node, hello(node, LIST_LIMIT))
       end
       @mutex.synchronize { untried_favorite&.then { |s| start_probe(s) } }&.join(FIRST_PROBE_WAIT)
     end
@@ -205,9 +218,28 @@ module Disqo
       e.is_a?(Refused) # a wrong login, which the next call reports
     end
 
+    # Returns the node's state if it is time to ask it for the others.
+    # @rbs (Node) -> State?
+    def due_state(node) = state(node)&.then { |s| s if s.list_at <= Timing.now }
+
+    # Takes the node's list, unless another thread has just done so. The block returns the reply to HELLO.
+    # @rbs (Node) { () -> untyped } -> void
+    def refresh(node)
+      return unless @mutex.synchronize { due_state(node)&.tap { |s| s.list_at = Timing.now + LIST_AGAIN } }
+
+      list(node, yield) if @discover
+      close_idle(node) if @ranks
+    end
+
+    # @rbs (Node, Numeric) -> untyped
+    def hello(node, limit)
+      node.run([HELLO], limit, within: LIST_LIMIT).first
+    rescue Error
+      nil # it is asked again later
+    end
+
     # HELLO answers 1, the node's own id, then id, host, port and priority of each node.
-    def list(node, limit)
-      reply = node.run([["HELLO"]], limit, within: LIST_LIMIT).first
+    def list(node, reply)
       return unless reply.is_a?(Array)
 
       named = reply.drop(2).filter_map { |id, host, port| @addresses.discovered(id, host, port.to_i) }
@@ -216,8 +248,6 @@ module Disqo
         keep(named)
         @ranks&.relist(reply[1], reply.drop(2), @states.map(&:node))
       end
-    rescue Error
-      nil # it is asked again later
     end
 
     # Replaces the discovered nodes. Those that were known before keep their states and connections.

@@ -1,5 +1,6 @@
 # frozen_string_literal: true
 
+require_relative "connection"
 require_relative "errors"
 require_relative "timing"
 
@@ -11,9 +12,10 @@ module Disqo
     SLOW_FAILURE = 1  # seconds after which a failure to connect counts as a timeout
     UNASKED = Unreachable.new.freeze # stands for a reply until a node has been asked
 
-    # @rbs (Nodes, Logger) -> void
-    def initialize(nodes, logger)
+    # @rbs (Nodes, Settings, Logger) -> void
+    def initialize(nodes, settings, logger)
       @nodes = nodes
+      @settings = settings
       @logger = logger
     end
 
@@ -45,16 +47,23 @@ module Disqo
       reply
     end
 
-    # Sends the commands to one node, and notes whether it works. The block is that of Node#run.
-    # @rbs (Node, Array[Array[untyped]], Numeric, ?certain: bool, ?tried: Array[Node]) -> Array[untyped]
-    def ask(node, commands, limit, certain: false, tried: [], &block)
+    # Sends the commands to one node, and notes whether it works. The block and on are those of Node#run.
+    # @rbs (Node, Array[Array[untyped]], Numeric, ?certain: bool, ?tried: Array[Node], ?on: Connection?)
+    #   -> Array[untyped]
+    def ask(node, commands, limit, certain: false, tried: [], on: nil, &block)
       started = Timing.now
-      replies = deliver(node, commands, limit, certain, tried, &block)
+      adding = Connection.adding?(commands)
+      replies = if adding
+                  run_with_errands(node, commands, limit, certain)
+                else
+                  node.run(commands, limit, certain: certain, on: on, &block)
+                end
+      repeat_after_leaving(node, commands, replies, limit, certain, tried, &block) if replies.any?(Refused)
       if replies.all? { |reply| reply.is_a?(Refused) && reply.elsewhere? }
         raise Unreachable, "#{node.address}: #{replies.first.message}"
       end
 
-      @nodes.answered(node, limit)
+      @nodes.answered(node, limit, ask: !adding)
       replies
     rescue Error => e
       silent = !replies && Timing.now - started >= (e.is_a?(Unanswered) ? limit : SLOW_FAILURE)
@@ -86,20 +95,25 @@ module Disqo
 
     private
 
-    # The last configured address may be a load balancer, which chooses another node for a new connection. So the
-    # commands that get LEAVING there are sent once more.
-    # @rbs (Node, Array[Array[untyped]], Numeric, bool, Array[Node]) -> Array[untyped]
-    def deliver(node, commands, limit, certain, tried, &block)
-      replies = node.run(commands, limit, certain: certain, &block)
-      return replies if replies.none?(Refused)
+    # The errands go first, so that the reply to an ADDJOB never depends on a later one.
+    # @rbs (Node, Array[Array[untyped]], Numeric, bool) -> Array[untyped]
+    def run_with_errands(node, commands, limit, certain)
+      errands = @nodes.errands(node) + @settings.errands
+      replies = node.run(errands.map(&:words) + commands, limit, certain: certain)
+      errands.each { |errand| errand.on_reply.call(replies.shift) }
+      replies
+    end
 
+    # The last configured address may be a load balancer, which chooses another node for a new connection. So the
+    # commands that get LEAVING there are sent once more, and their replies are replaced.
+    # @rbs (Node, Array[Array[untyped]], Array[untyped], Numeric, bool, Array[Node]) -> void
+    def repeat_after_leaving(node, commands, replies, limit, certain, tried, &block)
       left = replies.each_index.select { |i| replies[i].is_a?(Refused) && replies[i].leaving? }
-      return replies unless left.any? && @nodes.last_configured?(node, tried)
+      return unless left.any? && @nodes.last_configured?(node, tried)
 
       node.close
       again = run_again(node, left.map { |i| commands[i] }, limit, certain, &block)
       again.zip(left) { |reply, i| replies[i] = reply }
-      replies
     end
 
     # An error concerns only these commands. If the address cannot be reached, their earlier replies hold.

@@ -27,10 +27,14 @@ module Disqo
     # A success has no token: it counts even if another worker has the job, so that a slow job does not repeat for ever.
     def acknowledge = tell("ACKJOB", token: false)
 
+    # The job's result as ACKJOB takes it, or nil.
+    # @rbs () -> String?
+    def result = defined?(@result) ? @result : @result = encoded_result
+
     # Acknowledges a job with its result. A result that no node takes is left out, so that the job does not run again
     # because of it.
     def complete
-      text = encoded_result or return acknowledge
+      text = result or return acknowledge
       offer("ACKJOB", "RESULT", text, token: false)
     rescue Error => e
       old = e.is_a?(Refused) && e.code == "BADID" # it takes the word RESULT for an id

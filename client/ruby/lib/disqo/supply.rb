@@ -7,8 +7,8 @@ module Disqo
   # trip never waits for a job, and is tried once. A thread that it has not served acts by itself, with the usual rules
   # for errors. Supply is safe for concurrent use.
   class Supply
-    # What one thread asks for: that a job is acknowledged, that it gets a job, or both.
-    Request = Struct.new(:finished, :free)
+    # What one thread asks for: that a job is acknowledged with its result, that it gets a job, or both.
+    Request = Struct.new(:finished, :result, :free)
 
     # The options are those of Worker.new.
     # @rbs (Client, queues: Array[String], round_robin: bool, threads: Integer, held: bool) -> void
@@ -18,21 +18,27 @@ module Disqo
       @order = queues # of the next GETJOB
       @round_robin = round_robin
       @held = held # such a job needs a connection of its own
-      @batcher = (Batcher.new { |requests| serve(requests) } if threads > 1)
+      @batcher = (Batcher.new { |requests| serve(requests) } if threads > 1 && !held)
+      @dry = false # whether the last fetch has found too few jobs
     end
 
     # Returns a job if the node has one at hand, and other threads ask at the same moment.
     # @rbs () -> Job?
-    def take = (submit(Request.new(nil, true))&.last unless @held)
+    def take = (submit(Request.new(nil, nil, true))&.last unless @dry)
 
     # Waits for a job, as Client#get does.
     # @rbs () -> Job?
-    def wait = @client.get(*@order, held: @held)&.tap { |job| pass_turn(job) }
+    def wait
+      job = @client.get(*@order, held: @held)
+      @dry = job.nil?
+      pass_turn(job) if job
+      job
+    end
 
     # Returns whether a node has accepted the success of the job. With free, it also returns the thread's next job, if
     # the node has one at hand.
-    # @rbs (Job, free: bool) -> [bool, Job?]
-    def acknowledge(job, free:) = submit(Request.new(job, free && !@held)) || [false, nil]
+    # @rbs (Job, String?, free: bool) -> [bool, Job?]
+    def acknowledge(job, result, free:) = submit(Request.new(job, result, free)) || [false, nil]
 
     private
 
@@ -41,12 +47,14 @@ module Disqo
 
     # @rbs (Array[Request]) -> Array[[bool, Job?]]
     def serve(requests)
-      finished = requests.filter_map(&:finished)
+      finished = requests.filter_map { |request| [request.finished, request.result] if request.finished }
       return [] if finished.empty? && requests.one?
 
-      accepted, jobs = @client.exchange(finished, @order, requests.count(&:free), round_robin: @round_robin)
+      wanted = requests.count(&:free)
+      accepted, jobs = @client.exchange(finished, @order, wanted, round_robin: @round_robin)
+      @dry = jobs.size < wanted if wanted.positive?
       pass_turn(jobs.last) if jobs.any?
-      requests.map { |request| [accepted, (jobs.shift if request.free)] }
+      requests.map { |request| [accepted.include?(request.finished), (jobs.shift if request.free)] }
     end
 
     # The next GETJOB begins after the queue that gave the job, so that empty queues do not skew the turns.

@@ -64,10 +64,23 @@ module Disqo
 
     # For version 5.2 and later.
     class Redis5 < Base
-      # Sends the commands, and appends their replies to the list.
+      # Extends the gem's connection. A pipeline that breaks drops its replies, although LEAVING may be among them.
+      module Recording
+        # The list that gets each reply, if there is one.
+        attr_writer :disqo_replies
+
+        # @rbs (*untyped) -> untyped
+        def read(...) = super.tap { |reply| @disqo_replies&.push(reply) }
+      end
+
+      # Sends the commands, and puts their replies into the empty list, also those that came before an error.
       # @rbs (Array[Array[untyped]], Array[untyped]) -> void
       def exchange(commands, replies)
-        replies.concat(@redis.pipelined(exception: false) { |batch| commands.each { |words| batch.call(*words) } })
+        recorder = (recording_connection if commands.size > 1)
+        recorder&.disqo_replies = replies
+        replies.replace(@redis.pipelined(exception: false) { |batch| commands.each { |words| batch.call(*words) } })
+      ensure
+        recorder&.disqo_replies = nil
       end
 
       # @rbs (Numeric) -> void
@@ -77,10 +90,19 @@ module Disqo
 
       private
 
-      # The gem has no method for it.
+      # The gem has no method for it, or for its socket.
+      # @rbs () -> untyped
+      def connection = @client.instance_variable_get(:@raw_connection)
+
+      # @rbs () -> Recording?
+      def recording_connection
+        raw = connection
+        raw.is_a?(Recording) ? raw : raw&.extend(Recording)
+      end
+
       # @rbs () -> untyped
       def socket
-        io = %i[@raw_connection @io @io].reduce(@client) { |owner, name| owner&.instance_variable_get(name) }
+        io = %i[@io @io].reduce(connection) { |owner, name| owner&.instance_variable_get(name) }
         io if io.respond_to?(:to_io)
       end
     end

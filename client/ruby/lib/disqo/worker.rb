@@ -1,6 +1,7 @@
 # frozen_string_literal: true
 
 require_relative "client"
+require_relative "done_hook"
 require_relative "isolation"
 require_relative "lease"
 require_relative "lease_watch"
@@ -14,8 +15,8 @@ module Disqo
   # Worker gets jobs, and calls a block for each. The job is done when the block returns. If it raises an error, the job
   # comes again after a back-off, until its MAXTRIES are used up; with Bury it is dead at once.
   #
-  # Each thread gets one job at a time. So no job waits here while its lease runs, unless it must run alone. Threads
-  # that fetch or acknowledge at the same moment share a round trip.
+  # Each thread gets one job at a time. So no job waits here while its lease runs, unless it must run alone. A thread
+  # fetches its next job in the write that acknowledges the last one, and threads that are ready at once share a write.
   class Worker
     LONGEST_PAUSE = 5 # seconds after an error
     LAST_WAIT = 5     # seconds for handlers to end after Stopped
@@ -34,7 +35,8 @@ module Disqo
     # stop_time:: seconds that running jobs may take when the worker stops
     # held:: whether a job returns to its queue as soon as this process is gone, and not only when RETRY is over. It
     #        also returns if its connection breaks: then it is lost, and another worker may have it
-    # done:: is called with job, seconds and error (or nil) after each job, for metrics
+    # done:: is called with job, seconds and error (or nil) after each job, for metrics. While it returns within a
+    #        millisecond, the thread's next job is fetched before it is called
     # last_try:: is called with a job, and says whether a limit that the broker does not know allows no further try
     # ack_on_return:: whether a job is done even if its block returns because the worker stops, as in version 0.4
     # time_limit:: seconds after which the block gets TimedOut, and its job has failed; by default there is no limit
@@ -51,7 +53,7 @@ module Disqo
       @time_limit = checked_limit(Options.value(time_limit))
       @ack_on_return = ack_on_return
       @logger = logger
-      @done = done
+      @done = DoneHook.new(done, logger)
       @isolation = Isolation.new(self, last_try)
       @handler = handler
       # Closing a queue is allowed in a signal handler. Unlike a pipe, it is not shared with a forked process.
@@ -150,7 +152,8 @@ module Disqo
     # Returns the number of failures in a row.
     def step(failures)
       job = @supply.take || (@supply.wait unless stopping?)
-      job = receive(job) while job
+      lease = (lease_of(job) if job)
+      lease = receive(lease.job, lease) while lease
       0
     rescue Refused => e
       raise if e.permanent?
@@ -161,20 +164,31 @@ module Disqo
       failures + 1
     end
 
-    # Does a job, and returns the next one if there is any.
+    # Makes a fetched job this worker's. Its lease is renewed from now on, even if the done hook keeps it waiting.
+    # @rbs (Job) -> Lease
+    def lease_of(job)
+      job.worker = self
+      Lease.new(@client, job, @leases)
+    end
+
+    # Does a job, and returns the lease of the next one if there is any.
     # After an outage, a job can arrive again before the thread that has run it repeats its report.
-    def receive(job)
+    def receive(job, lease)
       if (earlier = @mutex.synchronize { @succeeded[job.id] })
+        lease.stop
         earlier.complete
         return
       end
-      lease = Lease.new(@client, job, @leases)
-      job.worker = self
       return perform(job, lease) if may_start?(job)
 
       give_back(job, lease)
       nil
     ensure
+      release(job)
+    end
+
+    # @rbs (Job) -> void
+    def release(job)
       @client.release(job) if job.held && !forked?
     end
 
@@ -237,7 +251,7 @@ module Disqo
       raise error || SystemExit
     end
 
-    # Reports how the job has ended, and returns the next one if that has brought one.
+    # Reports how the job has ended, and returns the lease of the next one if that has brought one.
     def conclude(job, lease, limit, error, seconds)
       error = limit&.stop || error # the handler may have swallowed TimedOut, or wrapped it in another error
       stopped = stopped?(job, error)
@@ -247,8 +261,20 @@ module Disqo
       elsif !job.timed_out?
         settle(job, settlement(job, lease.ends), error, stopped)
       end
-      report(job, seconds, error)
+      call_hook(job, seconds, error, following)
       following
+    end
+
+    # If the hook ends its thread, the next job must not stay here.
+    # @rbs (Job, Float, Exception?, Lease?) -> void
+    def call_hook(job, seconds, error, following)
+      @done.call(job, seconds, error)
+      returned = true
+    ensure
+      if following && !returned && !exiting?
+        give_back(following.job, following)
+        release(following.job)
+      end
     end
 
     # Whether the handler may have ended because the worker stops.
@@ -282,22 +308,34 @@ module Disqo
       end
     end
 
-    # Returns the next job, if the acknowledgement has brought one. That job must not wait while a report is repeated.
+    # Returns the lease of the next job, if the acknowledgement has brought one.
     def complete(job, settlement)
+      result = settlement.result
       @mutex.synchronize { @succeeded[job.id] = settlement }
-      accepted, following = @supply.acknowledge(job, free: free?) if job.result.nil?
-      return following if accepted
-
-      settlement(following, Timing.now).give_back if following&.retries?
-      settlement.complete
-      following unless following&.retries?
+      accepted, following = @supply.acknowledge(job, result, free: free?)
+      following = complete_alone(settlement, following) unless accepted
+      lease_of(following) if following
     ensure
       @mutex.synchronize { @succeeded.delete(job.id) }
     end
 
-    # Whether this thread could start another job right after its report. The done hook may take long, or call stop.
+    # Repeats a report. The next job must not wait for that, so it goes back. Returns that job if it cannot go back.
+    # @rbs (Settlement, Job?) -> Job?
+    def complete_alone(settlement, following)
+      returned = (following if following&.retries?)
+      if returned
+        returned.worker = self
+        settlement(returned, Timing.now).give_back
+      end
+      settlement.complete
+      following unless returned
+    ensure
+      release(returned) if returned # not earlier, because its connection may hold the finished job too
+    end
+
+    # Whether this thread could start another job right after its report.
     # @rbs () -> bool
-    def free? = @done.nil? && !stopping? && !@isolation.suspect_here?
+    def free? = @done.quick? && !stopping? && !@isolation.suspect_here?
 
     def log_failure(job, error)
       origin = (error.cause if error.is_a?(Bury)) || error
@@ -310,12 +348,6 @@ module Disqo
     def log_end(job, error)
       @logger.info("disqo: job #{job.id} of queue #{job.queue} has ended without its lease" \
                    "#{": #{Reason.first_line(error)}" if error}")
-    end
-
-    def report(job, seconds, error)
-      @done&.call(job, seconds, error)
-    rescue Exception => e # rubocop:disable Lint/RescueException
-      @logger.error("disqo: the done hook failed: #{Reason.first_line(e)}")
     end
   end
 end

@@ -190,7 +190,7 @@ module ActiveJob
       def entry(job, time)
         data = job.serialize
         queue = job.queue_name
-        settings = @client.settings(queue)
+        settings = @client.settings_for_add(queue)
         options = options(job, time, settings)
         options[:group] = data[Disqo::MessageGroup::KEY] || options[:group]
         maxtries = @options.fetch(:maxtries) { MAXTRIES unless settings.key?("maxtries") }
