@@ -12,6 +12,7 @@ require "timeout"
 
 TIME_LIMIT = 300 # seconds
 THREADS = 10
+FILLERS = 32 # threads that add a worker's backlog, so that a network's delay does not make that slow
 QUEUE = "bench-#{SecureRandom.hex}".freeze
 
 # Measures the time from the first job to the last one, and then stops the worker.
@@ -96,10 +97,18 @@ def add(count)
   count / (EmptyJob.now - began)
 end
 
+# Enqueues a backlog.
+# @rbs (Integer) -> void
+def fill(count)
+  EmptyJob.perform_later # the backend sets itself up in one thread
+  shares = (1...count).group_by { |n| n % FILLERS }.values
+  shares.map { |share| Thread.new { share.each { EmptyJob.perform_later } } }.each(&:join)
+end
+
 # Lets a worker run a backlog, and returns how many jobs per second.
 # @rbs (Module, Integer) -> Float
 def work(backend, count)
-  producer = fork { add(count) } # Sidekiq sizes its pool at the first use
+  producer = fork { fill(count) } # Sidekiq sizes its pool at the first use
   abort "the jobs were not added" unless Process.wait2(producer).last.success?
   EmptyJob.left = count
   file = File.expand_path(__FILE__)
