@@ -100,6 +100,7 @@ end
 # Enqueues a backlog.
 # @rbs (Integer) -> void
 def fill(count)
+  ENV["RAILS_MAX_THREADS"] = FILLERS.to_s # the size of the pool of Sidekiq
   EmptyJob.perform_later # the backend sets itself up in one thread
   shares = (1...count).group_by { |n| n % FILLERS }.values
   shares.map { |share| Thread.new { share.each { EmptyJob.perform_later } } }.each(&:join)
