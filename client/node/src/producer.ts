@@ -44,8 +44,8 @@ export class Producer {
     }
     word(queue, 'the queue');
     bytes(body, 'the body');
-    // A job that needs no settings still waits for a lookup, because an earlier job does.
-    let settings = extraLifeOf(options) > 0 ? this.settings.of(queue) : this.settings.pending(queue);
+    // A job that needs no settings still waits for a lookup if an earlier job does.
+    let settings = this.settings.awaitedByAdds(queue) ?? (extraLifeOf(options) > 0 ? this.settings.forAdd(queue) : undefined);
     if (settings instanceof Promise) {
       options = { ...options }; // the caller may change them meanwhile
       settings = await settings;
