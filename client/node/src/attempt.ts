@@ -4,6 +4,7 @@ import type { FollowUpOptions } from './add-options';
 import { bytes, timerSpan } from './checks';
 import type { Client } from './client';
 import type { Delivery } from './delivery';
+import type { DoneHook } from './done-hook';
 import { CancelledError } from './errors';
 import { addFollowUp, followUpOptions } from './follow-up';
 import { isolation } from './isolation';
@@ -11,8 +12,8 @@ import type { Handler, Job } from './job';
 import type { Judge } from './judge';
 import { Lease } from './lease';
 import type { Log } from './log';
-import type { Report, Reporter } from './reporter';
-import { summaryOf } from './text';
+import type { Piggyback } from './piggyback';
+import { Report, Reporter, wordsOf } from './reporter';
 import { now, sharedController } from './time';
 
 /** What the attempts of a running worker share. */
@@ -21,11 +22,19 @@ export interface WorkerState {
   readonly log: Log;
   readonly judge: Judge;
   readonly reporter: Reporter;
+  readonly piggyback: Piggyback;
   readonly handler: Handler;
   readonly timeLimit: number;
-  readonly done?: (job: Job, seconds: number, error: unknown) => unknown;
+  readonly done?: DoneHook;
   /** Aborts when the worker begins to stop. */
   readonly stopping: AbortSignal;
+}
+
+/** The job that a report has brought for its handler. It must start at once, even if that report has to be repeated. */
+export interface Handover {
+  readonly next: Delivery;
+  /** The end of that report. It never rejects. */
+  readonly reported: Promise<void>;
 }
 
 /** Takes one delivery from its arrival to its report. */
@@ -58,7 +67,7 @@ export class Attempt {
   }
 
   /** Runs the job, or gives it back. The job has entered the isolation. */
-  async run(): Promise<void> {
+  async run(): Promise<Handover | undefined> {
     const { delivery, worker } = this;
     const suspect = delivery.expiries + delivery.crashes > 0 && await worker.judge.isSuspect(delivery);
     const admitted = isolation.open;
@@ -66,10 +75,10 @@ export class Attempt {
     try {
       const mayStart = admitted && !worker.stopping.aborted && !this.cancellation;
       if (mayStart || !delivery.retries) { // nobody else would get a job with RETRY 0
-        await this.handle();
-      } else {
-        await this.report({ verb: 'NACK', free: true });
+        return await this.handle();
       }
+      await this.report({ verb: 'NACK', free: true });
+      return undefined;
     } finally {
       endIsolation?.();
     }
@@ -106,7 +115,7 @@ export class Attempt {
     return addFollowUp(this.worker.client.producer, queue, body, followUpOptions(this.delivery, options), this.followUps.signal);
   }
 
-  private async handle(): Promise<void> {
+  private async handle(): Promise<Handover | undefined> {
     const { delivery, worker } = this;
     const job = new RunningJob(this);
     const began = now();
@@ -131,17 +140,17 @@ export class Attempt {
     if (this.overdue) {
       await this.overdue;
     }
+    let handover: Handover | undefined;
     if (finished) {
-      await this.report(worker.judge.success(delivery, this.result));
+      handover = await this.reportAndFetch(worker.judge.success(delivery, this.result));
     } else if (this.overdue) {
       error = this.cancellation;
     } else {
       const report = await worker.judge.unfinished(delivery, error, this.cancellation);
-      await this.report(report.verb === 'NACK' ? { ...report, body: this.nextBody } : report);
+      handover = await this.reportAndFetch(report.verb === 'NACK' ? { ...report, body: this.nextBody } : report);
     }
-    if (worker.done) {
-      void this.notify(job, seconds, error);
-    }
+    worker.done?.call(job, seconds, error);
+    return handover;
   }
 
   /** Fails the job although its handler still runs. */
@@ -165,12 +174,22 @@ export class Attempt {
     return this.lease.stop()?.then(send) ?? send();
   }
 
-  private async notify(job: Job, seconds: number, error: unknown): Promise<void> {
-    try {
-      await this.worker.done?.(job, seconds, error);
-    } catch (thrown) {
-      this.worker.log.error(`the worker's function done failed: ${summaryOf(thrown)}`);
+  /** Reports a job whose handler has ended, if possible with a fetch for that handler. A slow hook would keep the fetched job waiting. */
+  private async reportAndFetch(report: Report): Promise<Handover | undefined> {
+    const { delivery, worker } = this;
+    const renewal = this.lease.stop();
+    if (renewal) {
+      await renewal;
     }
+    const startsAtOnce = worker.done?.quick ?? true;
+    const exchange = startsAtOnce ? worker.piggyback.send(delivery.node, wordsOf(delivery, report)) : undefined;
+    const reported = worker.reporter.report(delivery, report, this.lease.until, exchange?.reply);
+    const next = await exchange?.next;
+    if (next) {
+      return { next, reported };
+    }
+    await reported;
+    return undefined;
   }
 }
 

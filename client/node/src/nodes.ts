@@ -40,6 +40,10 @@ export class Nodes {
     return this.list.filter((node) => node.configured).length;
   }
 
+  get closed(): boolean {
+    return this.dialer.closed;
+  }
+
   /** With spread, it learns the list before the first command, so that short-lived clients use all nodes too. It never rejects. */
   meet(): Promise<void> | undefined {
     if (this.met) {

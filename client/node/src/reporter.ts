@@ -3,7 +3,7 @@ import { failover } from './failover';
 import type { Log } from './log';
 import type { Nodes } from './nodes';
 import { classify, hasCode } from './problems';
-import type { Word } from './resp';
+import type { Reply, Word } from './resp';
 import { cut, FIRST_LINE_MAX, summaryOf } from './text';
 import { ANSWER_MS, FIRST_PAUSE_MS, now, pause, within } from './time';
 
@@ -37,13 +37,17 @@ export class Reporter {
     return this.succeeded.has(job.id);
   }
 
-  /** Sends a report, and releases the job. If no node takes the report, it is repeated in the background. It never rejects. */
-  async report(job: Delivery, report: Report, leaseUntil: number): Promise<void> {
+  /**
+   * Sends a report, and releases the job. If no node takes the report, it is repeated in the background. It never rejects.
+   *
+   * @param sent The reply of the job's node, if the report is already on its way there.
+   */
+  async report(job: Delivery, report: Report, leaseUntil: number, sent?: Promise<Reply>): Promise<void> {
     const isSuccess = report.verb === 'success';
     if (isSuccess) {
       this.succeeded.add(job.id);
     }
-    const error = await this.send(job, report);
+    const error = await this.send(job, report, sent);
     if (!error) {
       this.succeeded.delete(job.id);
       job.release();
@@ -76,11 +80,14 @@ export class Reporter {
   }
 
   /** Tries each node once. It returns an error only if a repetition may help. */
-  private async send(job: Delivery, report: Report): Promise<unknown> {
-    const words = wordsOf(job, report);
+  private async send(job: Delivery, report: Report, sent?: Promise<Reply>): Promise<unknown> {
     try {
       const policy = { repeat: 'always', passesFull: true, first: job.node } as const;
-      const changed = await failover(this.nodes, policy, (node) => node.send('report', job.queue, words));
+      const changed = await failover(this.nodes, policy, (node) => {
+        const reply = sent ?? node.send('report', job.queue, wordsOf(job, report));
+        sent = undefined;
+        return reply;
+      });
       if (changed === 0 && job.retries) {
         this.log.warn(`the job ${job.id} was cancelled, or another worker may have it by now`);
       }
@@ -129,8 +136,8 @@ export class Reporter {
   }
 }
 
-/** Only a success goes without the token, so it counts however late it is. */
-function wordsOf(job: Delivery, report: Report): Word[] {
+/** Returns the command for a report. Only a success goes without the token, so it counts however late it is. */
+export function wordsOf(job: Delivery, report: Report): Word[] {
   if (report.verb === 'success') {
     return report.result === undefined ? ['ACKJOB', job.id] : ['ACKJOB', job.id, 'RESULT', report.result];
   }

@@ -1,14 +1,16 @@
 import { setImmediate as nextTurn } from 'node:timers/promises';
 
-import { Attempt, WorkerState } from './attempt';
+import { Attempt, Handover, WorkerState } from './attempt';
 import type { Client } from './client';
 import type { Delivery } from './delivery';
+import { DoneHook } from './done-hook';
 import { CancelledError } from './errors';
 import { Fetcher } from './fetcher';
 import { isolation } from './isolation';
 import type { Handler } from './job';
 import { Judge } from './judge';
 import { guardedLog } from './log';
+import { Piggyback } from './piggyback';
 import { classify } from './problems';
 import { Reporter } from './reporter';
 import { reasonOf } from './text';
@@ -18,13 +20,17 @@ import type { WorkerOptions } from './worker';
 const DEFAULT_STOP_TIME = 30;
 const CANCEL_MS = 5000; // for which a stopping worker waits for handlers that it has cancelled
 
-/** One run of a worker. It fetches a job only for a free handler, so a job that never started uses up no try. */
+/**
+ * One run of a worker. It fetches a job only for a free handler, so a job that never started uses up no try. A busy handler gets its next
+ * job with its report, and counts as busy meanwhile. The other handlers share one blocking fetch.
+ */
 export class Run {
   private readonly state: WorkerState;
   private readonly fetcher: Fetcher;
   private readonly concurrency: number;
   private readonly stopTime: number;
-  private readonly attempts = new Set<Attempt>();
+  private readonly attempts = new Set<Attempt>(); // one for each busy handler
+  private readonly lateReports = new Set<Promise<void>>(); // whose handlers have begun their next jobs
   private readonly stopping = sharedController();
   private readonly graceOver = sharedController();
   private timer?: NodeJS.Timeout; // of the next stage of the stop
@@ -41,8 +47,9 @@ export class Run {
       handler,
       judge: new Judge(client, log, this.concurrency),
       reporter: new Reporter(client.nodes, log, this.graceOver.signal),
+      piggyback: new Piggyback(client.nodes, this.fetcher, () => this.mayFetchWithReport()),
       timeLimit: options.timeLimit ?? 0,
-      done: options.done,
+      done: options.done && new DoneHook(options.done, log),
       stopping: this.stopping.signal,
     };
   }
@@ -59,6 +66,7 @@ export class Run {
       while (this.attempts.size > 0) {
         await this.change();
       }
+      await Promise.all(this.lateReports);
       await this.state.reporter.drain();
       clearTimeout(this.timer);
       this.graceOver.abort();
@@ -108,6 +116,11 @@ export class Run {
     }
   }
 
+  /** If the broker delivers jobs but refuses their reports, the handlers must wait for those, or they would pile up. */
+  private mayFetchWithReport(): boolean {
+    return !this.stopping.signal.aborted && isolation.open && this.lateReports.size < this.concurrency;
+  }
+
   private start(job: Delivery): void {
     if (this.state.reporter.hasSucceeded(job)) {
       job.release();
@@ -116,12 +129,31 @@ export class Run {
     const attempt = new Attempt(this.state, job);
     this.attempts.add(attempt);
     isolation.enter();
-    attempt.run().then(() => this.remove(attempt), (error) => {
+    attempt.run().then((handover) => {
+      if (handover) {
+        this.goOn(handover);
+      }
+      this.remove(attempt);
+    }, (error) => {
       this.state.log.error(`the job ${job.id} could not be reported, so it comes again: ${reasonOf(error)}`);
       attempt.abandon();
       job.release();
       this.remove(attempt);
     });
+  }
+
+  /** Starts a handler's next job. Call it before the last one is removed, so that neither the handler nor the process seems idle. */
+  private goOn({ next, reported }: Handover): void {
+    this.lateReports.add(reported);
+    isolation.enter();
+    void reported.then(() => {
+      this.lateReports.delete(reported);
+      isolation.leave();
+    });
+    this.start(next);
+    if (this.graceOver.signal.aborted) {
+      this.cancelAttempts(); // this fetch has outlasted the grace period
+    }
   }
 
   private remove(attempt: Attempt): void {
@@ -140,6 +172,10 @@ export class Run {
     this.graceOver.abort();
     clearTimeout(this.timer);
     this.timer = setTimeout(() => this.abandonAll(), CANCEL_MS);
+    this.cancelAttempts();
+  }
+
+  private cancelAttempts(): void {
     const reason = new CancelledError('STOPPED', 'the worker stops');
     this.attempts.forEach((attempt) => attempt.cancel(reason));
   }
