@@ -244,7 +244,7 @@ func (c *Client) AddBatch(ctx context.Context, queue string, bodies [][]byte, op
 	ctx, cancel := a.persist(ctx)
 	defer cancel()
 	a.repeat = a.repeat || a.needsKey()
-	b := batch{addition: a, lane: laneKey{"ADDJOB", queue, a.copying}, jobs: make([]sentJob, len(bodies))}
+	b := batch{addition: a, lane: laneKey{command: "ADDJOB", queue: queue, copying: a.copying}, jobs: make([]sentJob, len(bodies))}
 	b.lane.unique = a.unique || a.needsKey()
 	b.commandOf = func(i int) []any { return append(a.command(queue, bodies[i]), a.keyOption(i)...) }
 	lost := c.addAll(ctx, &b)

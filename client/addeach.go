@@ -24,7 +24,7 @@ func (c *Client) AddEach(ctx context.Context, jobs []NewJob) (ids []string, errs
 	}
 	ctx, cancel := shared.persist(ctx)
 	defer cancel()
-	b := batch{addition: shared, lane: laneKey{"ADDJOB", jobs[0].Queue, additions[0].copying}, jobs: make([]sentJob, len(jobs))}
+	b := batch{addition: shared, lane: laneKey{command: "ADDJOB", queue: jobs[0].Queue, copying: additions[0].copying}, jobs: make([]sentJob, len(jobs))}
 	for i, a := range additions {
 		a.persistent = shared.persistent
 		b.jobs[i].refusal = a.conflict(1)

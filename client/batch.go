@@ -120,7 +120,8 @@ func (b *batch) send(ctx context.Context, n *node) (lost error) {
 // run sends the jobs in b.left. A single one may share its write with those of other callers.
 func (b *batch) run(ctx context.Context, n *node) (replies []*redis.Cmd) {
 	if len(b.left) == 1 {
-		return []*redis.Cmd{n.share(ctx, b.lane, b.jobs[b.left[0]].command)}
+		reply, _ := n.share(ctx, b.lane, b.jobs[b.left[0]].command)
+		return []*redis.Cmd{reply}
 	}
 	for _, i := range b.left {
 		replies = append(replies, redis.NewCmd(ctx, b.jobs[i].command...))

@@ -31,6 +31,7 @@ type Client struct {
 	answerTime time.Duration // for a reply, after what the broker may wait
 	start      func()        // runs once, at the first use
 	met        atomic.Bool   // a node has answered meetCluster
+	listed     atomic.Bool   // a node has been asked for the others
 
 	warnProgress sync.Once
 }

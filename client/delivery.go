@@ -20,20 +20,23 @@ type answer struct {
 
 // tell runs a command for a delivered job, at the node first if that works. Each node has the time limit. The value of the
 // answer is 0 if the job has ended, or another worker has it.
-func (c *Client) tell(ctx context.Context, first *node, limit time.Duration, j *Job, words ...any) (a answer, err error) {
+func (c *Client) tell(ctx context.Context, first *node, limit time.Duration, j *Job, words ...any) (answer, error) {
+	return c.tellBy(ctx, first, limit, j, words[0], func(ctx context.Context, n *node) *redis.Cmd { return n.redis.Do(ctx, words...) })
+}
+
+// tellBy is tell with a function that sends the command to a node.
+func (c *Client) tellBy(ctx context.Context, first *node, limit time.Duration, j *Job, command any,
+	send func(context.Context, *node) *redis.Cmd,
+) (a answer, err error) {
 	err = c.try(ctx, limit, true, first, func(ctx context.Context, n *node) error {
 		a = answer{node: n, asked: time.Now()}
-		if words[0] == "ACKJOB" {
-			a.value, err = n.share(ctx, laneKey{command: "ACKJOB", queue: j.Queue}, words).Int64()
-		} else {
-			a.value, err = n.redis.Do(ctx, words...).Int64()
-		}
+		a.value, err = send(ctx, n).Int64()
 		switch {
 		case err != nil && !hasCode(err, "NOJOB"):
 			return passing(err)
-		case a.value > 0, n == j.node, err == nil && words[0] == "WORKING":
+		case a.value > 0, n == j.node, err == nil && command == "WORKING":
 			return nil
-		case words[0] == "ACKJOB":
+		case command == "ACKJOB":
 			a.value = 1 // this node tells those that have the job
 			return nil
 		}

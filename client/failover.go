@@ -98,15 +98,23 @@ func (n candidate) reconnects(err error) bool {
 	return problem == unsent && n.health != avoided || problem == unanswered && n.health == healthy
 }
 
-// noteAnswer records that a node works. From time to time it asks the node for the others.
+// noteAnswer records that a node works. From time to time it asks the node for the others. Only the client's first list is worth the
+// caller's time.
 func (c *Client) noteAnswer(ctx context.Context, n *node) {
 	if !c.nodes.answered(n) {
 		return
 	}
-	if !c.NoDiscovery {
-		c.nodes.discover(ctx, n)
+	update := func() {
+		if !c.NoDiscovery {
+			c.nodes.discover(ctx, n)
+		}
+		c.nodes.closeIdle()
 	}
-	c.nodes.closeIdle()
+	if c.listed.Swap(true) {
+		c.nodes.inBackground(update)
+	} else {
+		update()
+	}
 }
 
 // noteLost records that a request has failed, so that another node is used.

@@ -24,6 +24,22 @@ type order struct {
 	most    int
 	inTurns bool // each queue gives one job in turn; otherwise the first one gives all that it has
 	held    bool
+	waits   bool // for a job, if the node has none
+}
+
+// orderAfter returns the order for handlers that have just finished jobs of a queue.
+func (w *Worker) orderAfter(queue string, handlers int) order {
+	o := order{queues: w.Queues, most: handlers, inTurns: w.RoundRobin, held: w.Held}
+	o.passTurn(queue)
+	return o
+}
+
+// passTurn begins the next round behind a queue, if the queues take turns.
+func (o *order) passTurn(queue string) {
+	if o.inTurns {
+		next := slices.Index(o.queues, queue) + 1
+		o.queues = slices.Concat(o.queues[next:], o.queues[:next])
+	}
 }
 
 // needsCommands reports whether each job needs a command of its own, because COUNT takes one job from each queue in turn.
@@ -59,18 +75,43 @@ func (n *node) dropUnknownField(err error) bool {
 }
 
 // fetch makes one round trip. It returns an error only if that brings no job.
-func (n *node) fetch(ctx context.Context, o order) (jobs []*Job, err error) {
-	commands := n.getJobs(ctx, o)
-	var h *hold
-	var p redis.Pipeliner
-	if o.held {
-		h = &hold{conn: n.blocking.Conn()}
-		p = h.conn.Pipeline()
-	} else {
-		p = n.blocking.Pipeline()
+func (n *node) fetch(ctx context.Context, o order) ([]*Job, error) {
+	fetches := n.getJobs(ctx, o)
+	h := n.holdFor(o)
+	_ = runAll(ctx, n.fetchPipeline(h), fetches) // each has its own error
+	if jobs := n.receive(fetches, h); len(jobs) > 0 {
+		return jobs, nil
 	}
-	_ = runAll(ctx, p, commands) // each has its own error
-	for _, cmd := range commands {
+	return nil, fetches[0].Err()
+}
+
+// fetchAfter sends reports and then an order that does not wait, in one round trip. The reports come first, because a follower can pass
+// them on together. It ignores errors of the fetch: the handlers then get their jobs from the supply, which meets them again.
+func (n *node) fetchAfter(ctx context.Context, reports []*redis.Cmd, o order) []*Job {
+	fetches := n.getJobs(ctx, o)
+	h := n.holdFor(o)
+	n.pipelineOn(ctx, n.fetchPipeline(h), slices.Concat(reports, fetches))
+	return n.receive(fetches, h)
+}
+
+// holdFor returns the connection for held jobs, or nil if the order is for others.
+func (n *node) holdFor(o order) *hold {
+	if !o.held {
+		return nil
+	}
+	return &hold{conn: n.blocking.Conn()}
+}
+
+func (n *node) fetchPipeline(h *hold) redis.Pipeliner {
+	if h == nil {
+		return n.blocking.Pipeline()
+	}
+	return h.conn.Pipeline()
+}
+
+// receive returns the jobs in some replies to GETJOB. h may be nil.
+func (n *node) receive(fetches []*redis.Cmd, h *hold) (jobs []*Job) {
+	for _, cmd := range fetches {
 		rows, _ := cmd.Val().([]any)
 		for _, row := range rows {
 			if j := parseJob(row); j != nil {
@@ -80,16 +121,13 @@ func (n *node) fetch(ctx context.Context, o order) (jobs []*Job, err error) {
 			}
 		}
 	}
-	if o.held {
+	if h != nil {
 		h.keepFor(len(jobs))
 	}
-	if len(jobs) == 0 {
-		return nil, commands[0].Err()
-	}
-	return jobs, nil
+	return jobs
 }
 
-// getJobs returns the commands for an order. Only the first one waits. A node of version 0.4 refuses the others.
+// getJobs returns the commands for an order. At most the first one waits. A node of version 0.4 refuses those that do not.
 func (n *node) getJobs(ctx context.Context, o order) []*redis.Cmd {
 	words := make([]any, 0, 7+len(o.queues))
 	words = append(words, "WITHCOUNTERS", "WITHTOKEN")
@@ -107,15 +145,19 @@ func (n *node) getJobs(ctx context.Context, o order) []*redis.Cmd {
 	for _, q := range o.queues {
 		words = append(words, q)
 	}
-	waiting := []any{"GETJOB", "TIMEOUT", pace.Fetch.Milliseconds()}
+	atOnce := []any{"GETJOB", "NOHANG", "LOCAL"}
+	first := atOnce
+	if o.waits {
+		first = []any{"GETJOB", "TIMEOUT", pace.Fetch.Milliseconds()}
+	}
 	further := o.most - 1
 	if !o.needsCommands() && further > 0 {
-		waiting = append(waiting, "COUNT", o.most)
+		first = append(first, "COUNT", o.most)
 		further = 0
 	}
-	commands := []*redis.Cmd{redis.NewCmd(ctx, slices.Concat(waiting, words)...)}
+	commands := []*redis.Cmd{redis.NewCmd(ctx, slices.Concat(first, words)...)}
 	for range further {
-		commands = append(commands, redis.NewCmd(ctx, slices.Concat([]any{"GETJOB", "NOHANG", "LOCAL"}, words)...))
+		commands = append(commands, redis.NewCmd(ctx, slices.Concat(atOnce, words)...))
 	}
 	return commands
 }

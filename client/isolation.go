@@ -37,6 +37,13 @@ func (s *isolation) enter(ctx context.Context) bool {
 	return false
 }
 
+// isOpen reports whether there is no suspect.
+func (s *isolation) isOpen() bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.over == nil
+}
+
 // add counts more handlers as active, each until its leave. The caller is active itself.
 func (s *isolation) add(handlers int) {
 	s.mu.Lock()

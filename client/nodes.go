@@ -30,9 +30,9 @@ type nodes struct {
 	spread bool
 	log    func() *slog.Logger
 
-	open   context.Context // ends with close
-	cancel context.CancelFunc
-	probes sync.WaitGroup
+	open       context.Context // ends with close
+	cancel     context.CancelFunc
+	background sync.WaitGroup
 
 	mu   sync.Mutex
 	list []*node
@@ -136,7 +136,7 @@ func (n *node) configured() bool { return n.id == "" }
 func (n *node) close() error { return errors.Join(n.redis.Close(), n.blocking.Close()) }
 
 func (l *nodes) close() error {
-	defer l.probes.Wait()
+	defer l.background.Wait()
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.cancel()
@@ -147,10 +147,23 @@ func (l *nodes) close() error {
 	return errors.Join(errs...)
 }
 
+// inBackground runs a function that close waits for, unless that has been called.
+func (l *nodes) inBackground(run func()) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if l.open.Err() == nil {
+		l.background.Go(run)
+	}
+}
+
 // place says when a node is tried: by its group, then by its rank, then by its position in the list.
 type place struct {
 	group group
 	rank  uint64
+}
+
+func (p place) compare(other place) int {
+	return cmp.Or(cmp.Compare(p.group, other.group), cmp.Compare(p.rank, other.rank))
 }
 
 type group int
@@ -190,10 +203,15 @@ func (l *nodes) inOrder(first *node) []candidate {
 		list[i] = candidate{n, n.state, l.placeOf(n, first)}
 	}
 	l.mu.Unlock()
-	slices.SortStableFunc(list, func(a, b candidate) int {
-		return cmp.Or(cmp.Compare(a.place.group, b.place.group), cmp.Compare(a.place.rank, b.place.rank))
-	})
+	slices.SortStableFunc(list, func(a, b candidate) int { return a.place.compare(b.place) })
 	return list
+}
+
+// comesFirst reports whether a call that requests no node would begin with n.
+func (l *nodes) comesFirst(n *node) bool {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return n == slices.MinFunc(l.list, func(a, b *node) int { return l.placeOf(a, nil).compare(l.placeOf(b, nil)) })
 }
 
 // lost avoids a node that did not answer, and moves it to the end of the list. It returns when the node is probed, and whether
@@ -251,7 +269,7 @@ func (l *nodes) startProbes(ctx context.Context) {
 		}
 		n.probing = true
 		running, done := context.WithCancel(ctx)
-		l.probes.Go(func() {
+		l.background.Go(func() {
 			defer done()
 			l.probe(n, n == favorite)
 		})

@@ -8,9 +8,16 @@ import (
 
 // pipeline runs commands in one round trip, and gives each its own result. Those that cannot have run get a notExecuted.
 func (n *node) pipeline(ctx context.Context, commands []*redis.Cmd) {
+	n.inUse.RLock()
+	defer n.inUse.RUnlock()
+	n.pipelineOn(ctx, n.redis.Pipeline(), commands)
+}
+
+// pipelineOn is pipeline with a certain pool or connection. The caller holds inUse.
+func (n *node) pipelineOn(ctx context.Context, p redis.Pipeliner, commands []*redis.Cmd) {
 	unconnected := false
 	failed := n.send(ctx, func(ctx context.Context, n *node) error {
-		err := runAll(ctx, n.redis.Pipeline(), commands)
+		err := runAll(ctx, p, commands)
 		unconnected = handshakeOf(ctx).pending.Load()
 		return err
 	})

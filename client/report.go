@@ -6,6 +6,8 @@ import (
 	"slices"
 	"sync"
 	"time"
+
+	"github.com/redis/go-redis/v9"
 )
 
 const (
@@ -23,6 +25,9 @@ type report struct {
 	success  bool      // it goes without the token, so it counts however late it is
 	first    *node     // to ask
 	until    time.Time // the end of the lease, after which only a success or a new body is repeated
+
+	fetches bool // the first attempt also asks for the next job of the handler
+	next    *Job // the job that it has brought; nil: none
 }
 
 // backlog has the reports that a worker repeats in the background.
@@ -32,8 +37,8 @@ type backlog struct {
 	succeeded sync.Map // IDs of finished jobs, which must not run again if they arrive before their report gets through
 }
 
-// report sends a report at least once. If no node takes it, it is repeated in the background, at most until ctx ends.
-func (h *handler) report(ctx context.Context, r *report) {
+// report sends a report at least once. If no node takes it, it is repeated in the background, at most until StopTime is over.
+func (h *handler) report(r *report) {
 	err := h.send(context.Background(), r)
 	if err == nil {
 		r.job.release()
@@ -43,17 +48,19 @@ func (h *handler) report(ctx context.Context, r *report) {
 		h.backlog.succeeded.Store(r.job.ID, nil)
 	}
 	h.backlog.slots <- struct{}{}
-	pending, done := context.WithCancel(ctx)
+	pending, done := context.WithCancel(h.handling)
 	h.backlog.repeating.Go(func() {
 		defer done()
-		h.repeat(ctx, r, err)
+		h.repeat(h.handling, r, err)
 		r.job.release()
 		<-h.backlog.slots
 		if r.success { // a delivery may still be on its way
 			time.AfterFunc(h.w.Client.answerTime, func() { h.backlog.succeeded.Delete(r.job.ID) })
 		}
 	})
-	pause(pending, reportWait)
+	if r.next == nil { // otherwise that job would wait
+		pause(pending, reportWait)
+	}
 }
 
 // repeat sends a report that has failed with err until a node takes it.
@@ -80,7 +87,9 @@ func (h *handler) send(ctx context.Context, r *report) error {
 		name = j.delivery()
 	}
 	words := slices.Concat([]any{r.command, name}, r.options, r.revision.options(r.command))
-	changed, err := c.tell(ctx, r.first, c.answerTime, j, words...)
+	changed, err := c.tellBy(ctx, r.first, c.answerTime, j, r.command, func(ctx context.Context, n *node) *redis.Cmd {
+		return h.sendTo(ctx, n, r, words)
+	})
 	switch {
 	case err == nil, errors.Is(err, errElsewhere):
 		if changed.value == 0 && j.retries() {
@@ -94,6 +103,26 @@ func (h *handler) send(ctx context.Context, r *report) error {
 		return err
 	}
 	return nil
+}
+
+// sendTo makes one round trip with a report. A job is fetched only at the node that the supply would ask, or else a busy worker would
+// never return to that one.
+func (h *handler) sendTo(ctx context.Context, n *node, r *report, words []any) *redis.Cmd {
+	key := laneKey{command: r.command, queue: r.job.Queue}
+	if r.fetches && h.w.Client.nodes.comesFirst(n) {
+		key.worker = h.w
+	}
+	r.fetches = false
+	if key.worker == nil && r.command != "ACKJOB" {
+		return n.redis.Do(ctx, words...)
+	}
+	reply, next := n.share(ctx, key, words)
+	if next != nil {
+		h.w.Client.isolation.add(1)
+		h.accept(next)
+		r.next = next
+	}
+	return reply
 }
 
 // simplify removes the part of a report that an older or full node may have refused, and reports whether there was one.

@@ -2,6 +2,7 @@ package client
 
 import (
 	"context"
+	"runtime"
 	"slices"
 	"sync"
 	"time"
@@ -14,8 +15,8 @@ import (
 // Replies come in order, so a command waits for those before it. Therefore only commands of one lane share a write, and each write has a
 // connection of its own. The auto-pipelining of go-redis puts all commands into one order, and knows no deadline for each.
 //
-// A write leaves when it has as many commands as its lane has under way, and the callers of the last one have run, since they often come
-// straight back. So a lone caller never waits, and the others wait only for a reply that is due. If that is late, they leave without it.
+// A write leaves as soon as the callers that have just got their replies have run, since they often come straight back. It does not wait
+// for earlier writes, unless its lane has writesMax of them under way.
 type sharing struct {
 	mu    sync.Mutex
 	lanes map[laneKey]*lane // those with commands under way
@@ -25,19 +26,17 @@ type sharing struct {
 type laneKey struct {
 	command, queue string
 	copying
+	worker *Worker // if it is set, each write also fetches a job of this worker for each of its callers
 }
 
 type lane struct {
 	key      laneKey
-	underWay int    // commands
+	underWay int    // writes
 	waking   int    // callers that have their replies, and have not run yet
 	next     *write // nil: no command waits
 }
 
-// isDue reports whether a write with so many commands should leave.
-func (l *lane) isDue(commands int) bool {
-	return commands >= sharedMax || l.waking == 0 && commands >= l.underWay
-}
+func (l *lane) isIdle() bool { return l.underWay+l.waking == 0 }
 
 func (l *lane) callerLeft(w *write) {
 	w.callers--
@@ -46,50 +45,82 @@ func (l *lane) callerLeft(w *write) {
 	}
 }
 
-// write is the commands of one round trip. They do not change after it has left.
+// write is the commands of one round trip. They do not change once it is no longer the next one of its lane.
 type write struct {
 	ctx      context.Context // has the values of its first caller
 	commands []*redis.Cmd
 	deadline time.Time   // the latest of its callers
-	overdue  *time.Timer // lets it leave if earlier replies are late
+	overdue  *time.Timer // lets it leave if the lane stays full; nil: it has not been full
 	done     chan struct{}
+	jobs     []*Job // one for each of its first callers
 
 	callers  int // that still wait for it
+	leaving  bool
 	answered bool
 }
 
 const (
-	replyPatience  = 2 * time.Millisecond  // how long a write waits for earlier replies
+	writesMax      = 8                     // of a lane; each needs a connection
+	replyPatience  = 2 * time.Millisecond  // how long a write waits for a place among those
 	sharedMax      = 128                   // commands in one write
 	sharedBytesMax = 16 << 10              // a larger body would hold up the others
 	deadlineSlack  = 20 * time.Millisecond // by which a caller outwaits its deadline, to learn whether its command was sent
 )
 
 // share runs a command, perhaps together with others of its lane. ctx must have a deadline. As in go-redis, only that ends the wait once
-// the command is sent.
-func (n *node) share(ctx context.Context, key laneKey, words []any) *redis.Cmd {
+// the command is sent. In the lane of a worker, it may also return a job, even if the command has failed.
+func (n *node) share(ctx context.Context, key laneKey, words []any) (*redis.Cmd, *Job) {
 	if isLarge(words) || ctx.Err() != nil {
-		return n.redis.Do(ctx, words...)
+		return n.runAlone(ctx, key, words)
 	}
 	s := &n.sharing
 	s.mu.Lock()
 	l := s.lane(key)
-	if l.next == nil && l.isDue(1) {
+	if l.isIdle() {
 		l.underWay++
 		s.mu.Unlock()
 		defer n.update(l, func() { l.underWay-- })
-		return n.redis.Do(ctx, words...)
+		return n.runAlone(ctx, key, words)
 	}
 	cmd := redis.NewCmd(ctx, ownWords(words)...)
 	w := n.join(ctx, l, cmd)
+	place := len(w.commands) - 1
 	s.mu.Unlock()
 	defer n.update(l, func() { l.callerLeft(w) })
+	if key.worker != nil { // nobody else would run its job, so it waits until the deadline of the write
+		<-w.done
+		return cmd, jobAt(w.jobs, place)
+	}
 	select {
 	case <-w.done:
-		return cmd
+		return cmd, nil
 	case <-ctx.Done():
-		return n.giveUp(ctx, l, w, cmd)
+		return n.giveUp(ctx, l, w, cmd), nil
 	}
+}
+
+func (n *node) runAlone(ctx context.Context, key laneKey, words []any) (*redis.Cmd, *Job) {
+	if key.worker == nil {
+		return n.redis.Do(ctx, words...), nil
+	}
+	cmd := redis.NewCmd(ctx, words...)
+	return cmd, jobAt(n.runLane(ctx, key, []*redis.Cmd{cmd}), 0)
+}
+
+// runLane makes one round trip with commands of a lane.
+func (n *node) runLane(ctx context.Context, key laneKey, commands []*redis.Cmd) []*Job {
+	if key.worker == nil {
+		n.pipeline(ctx, commands)
+		return nil
+	}
+	return n.fetchAfter(ctx, commands, key.worker.orderAfter(key.queue, len(commands)))
+}
+
+func jobAt(jobs []*Job, place int) *Job {
+	if place >= len(jobs) {
+		return nil
+	}
+	return jobs[place]
 }
 
 func isLarge(words []any) bool {
@@ -123,13 +154,6 @@ func (n *node) join(ctx context.Context, l *lane, cmd *redis.Cmd) *write {
 	w := l.next
 	if w == nil {
 		w = &write{ctx: context.WithoutCancel(ctx), done: make(chan struct{})}
-		w.overdue = time.AfterFunc(replyPatience, func() {
-			n.sharing.mu.Lock()
-			defer n.sharing.mu.Unlock()
-			if l.next == w {
-				n.leave(l)
-			}
-		})
 		l.next = w
 	}
 	w.commands = append(w.commands, cmd)
@@ -141,25 +165,43 @@ func (n *node) join(ctx context.Context, l *lane, cmd *redis.Cmd) *write {
 	return w
 }
 
-// leaveIfDue sends the next write of a lane if it is large enough. The caller holds the lock.
+// leaveIfDue sends the next write of a lane, unless it should wait for more commands. The caller holds the lock.
 func (n *node) leaveIfDue(l *lane) {
-	if l.next != nil && l.isDue(len(l.next.commands)) {
-		n.leave(l)
+	switch w := l.next; {
+	case w == nil:
+	case len(w.commands) >= sharedMax:
+		n.leave(l, w)
+		l.next = nil
+	case w.leaving, l.waking > 0:
+	case l.underWay < writesMax:
+		n.leave(l, w)
+	case w.overdue == nil:
+		w.overdue = time.AfterFunc(replyPatience, func() { n.update(l, func() { n.leave(l, w) }) })
 	}
 }
 
-// leave sends the next write of a lane. Its goroutine ends at the deadline, or when the client is closed. The caller holds the lock.
-func (n *node) leave(l *lane) {
-	w := l.next
-	l.next = nil
-	w.overdue.Stop()
-	l.underWay += len(w.commands)
+// leave sends a write, once. Its goroutine ends at the deadline, or when the client is closed. The caller holds the lock.
+func (n *node) leave(l *lane, w *write) {
+	if w.leaving {
+		return
+	}
+	w.leaving = true
+	if w.overdue != nil {
+		w.overdue.Stop()
+	}
+	l.underWay++
 	go func() {
+		runtime.Gosched() // callers that are ready to run can still join
+		n.update(l, func() {
+			if l.next == w {
+				l.next = nil
+			}
+		})
 		ctx, cancel := context.WithDeadline(w.ctx, w.deadline)
 		defer cancel()
-		n.pipeline(ctx, w.commands)
+		w.jobs = n.runLane(ctx, l.key, w.commands)
 		n.update(l, func() {
-			l.underWay -= len(w.commands)
+			l.underWay--
 			l.waking += w.callers
 			w.answered = true
 		})
@@ -174,7 +216,7 @@ func (n *node) update(l *lane, change func()) {
 	defer s.mu.Unlock()
 	change()
 	n.leaveIfDue(l)
-	if l.underWay+l.waking == 0 && s.lanes[l.key] == l {
+	if l.isIdle() && s.lanes[l.key] == l {
 		delete(s.lanes, l.key)
 	}
 }
@@ -195,7 +237,7 @@ func (n *node) giveUp(ctx context.Context, l *lane, w *write, cmd *redis.Cmd) *r
 	}
 }
 
-// withdraw takes a command out of its write, and reports whether that had not left yet.
+// withdraw takes a command out of its write, and reports whether that had not left yet. A write without commands sends nothing.
 func (s *sharing) withdraw(l *lane, w *write, cmd *redis.Cmd) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -203,9 +245,5 @@ func (s *sharing) withdraw(l *lane, w *write, cmd *redis.Cmd) bool {
 		return false
 	}
 	w.commands = slices.DeleteFunc(w.commands, func(c *redis.Cmd) bool { return c == cmd })
-	if len(w.commands) == 0 {
-		w.overdue.Stop()
-		l.next = nil
-	}
 	return true
 }

@@ -4,15 +4,14 @@ import (
 	"context"
 	"errors"
 	"math/rand/v2"
-	"slices"
 	"sync"
 	"time"
 
 	"github.com/redis/go-redis/v9"
 )
 
-// supply gives jobs to the handlers of a worker. One free handler at a time fetches for all that are free. No job is fetched in advance, so
-// a job that never started uses up no try.
+// supply gives jobs to the handlers of a worker that have got none with their last report. One of them at a time fetches for all, and waits
+// for a job. No job is fetched in advance, so a job that never started uses up no try.
 type supply struct {
 	client *Client
 
@@ -34,7 +33,7 @@ const (
 )
 
 func newSupply(w *Worker) *supply {
-	s := &supply{client: w.Client, order: order{queues: w.Queues, inTurns: w.RoundRobin, held: w.Held}, wait: idlePause}
+	s := &supply{client: w.Client, order: order{queues: w.Queues, inTurns: w.RoundRobin, held: w.Held, waits: true}, wait: idlePause}
 	s.changed.L = &s.mu
 	return s
 }
@@ -97,9 +96,8 @@ func (s *supply) fetchOnce(ctx context.Context, free int) ([]*Job, error) {
 	jobs, err := c.fetch(ctx, *o)
 	c.isolation.add(len(jobs))
 	s.got = len(jobs)
-	if o.inTurns && len(jobs) > 0 {
-		next := slices.Index(o.queues, jobs[len(jobs)-1].Queue) + 1
-		o.queues = slices.Concat(o.queues[next:], o.queues[:next])
+	if len(jobs) > 0 {
+		o.passTurn(jobs[len(jobs)-1].Queue)
 	}
 	return jobs, err
 }

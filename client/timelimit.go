@@ -14,10 +14,9 @@ var ErrTimeLimit = errors.New("the handler exceeded its time limit")
 
 // timeLimit fails a job although its handler still runs.
 type timeLimit struct {
-	handler  *handler        // nil: a test has made the job
-	handling context.Context // of the worker
-	timer    *time.Timer     // nil: there is no limit
-	failure  chan error      // gets one value if the timer fires
+	handler *handler    // nil: a test has made the job
+	timer   *time.Timer // nil: there is no limit
+	failure chan error  // gets one value if the timer fires
 }
 
 // LimitTime gives the handler this much time from now, in place of the TimeLimit of its [Worker]. 0 means no limit. Call it from the
@@ -31,7 +30,7 @@ func (j *Job) LimitTime(d time.Duration) {
 	limit.timer = nil
 	if d > 0 {
 		limit.failure = make(chan error, 1)
-		limit.timer = time.AfterFunc(d, func() { limit.failure <- limit.handler.failOverdue(limit.handling, j, d) })
+		limit.timer = time.AfterFunc(d, func() { limit.failure <- limit.handler.failOverdue(j, d) })
 	}
 }
 
@@ -45,23 +44,23 @@ func (t *timeLimit) end() error {
 }
 
 // failOverdue runs beside the handler, so it must not read what that may set, such as a new body.
-func (h *handler) failOverdue(ctx context.Context, j *Job, limit time.Duration) error {
+func (h *handler) failOverdue(j *Job, limit time.Duration) error {
 	l := j.lease
 	l.cancel(ErrTimeLimit)
 	if errors.Is(context.Cause(l.ctx), ErrLeaseLost) { // the job was cancelled, or its expired lease has counted as a try
 		return nil
 	}
 	err := fmt.Errorf("%w of %s s", ErrTimeLimit, strconv.FormatFloat(limit.Seconds(), 'f', -1, 64))
-	command, options := h.fail(context.WithoutCancel(ctx), j, err)
+	command, options := h.fail(context.WithoutCancel(h.handling), j, err)
 	first, until := l.stop()
-	h.report(ctx, &report{job: j, command: command, options: options, first: first, until: until})
+	h.report(&report{job: j, command: command, options: options, first: first, until: until})
 	return err
 }
 
 // reportLateSuccess acknowledges a job that has failed at its time limit, and was finished all the same.
-func (h *handler) reportLateSuccess(ctx context.Context, j *Job, l *lease) {
+func (h *handler) reportLateSuccess(j *Job) {
 	late := *j
 	late.hold = nil // the report of the failure releases it
-	first, until := l.stop()
-	h.report(ctx, &report{job: &late, command: "ACKJOB", options: h.resultOption(j), success: true, first: first, until: until})
+	first, until := j.lease.stop()
+	h.report(&report{job: &late, command: "ACKJOB", options: h.resultOption(j), success: true, first: first, until: until})
 }

@@ -69,6 +69,7 @@ func (w *Worker) Run(ctx context.Context) error {
 	jobs := newSupply(w)
 	for range max(1, w.Handlers) {
 		h := &handler{w: w, log: cmp.Or(w.Log, w.Client.log()), supply: jobs, warnShow: &warnShow, backlog: reports}
+		h.handling = context.WithValue(handling, workerKey{}, runningWorker{handling, &w.Client.isolation})
 		var work func()
 		work = func() {
 			exited := true
@@ -77,7 +78,7 @@ func (w *Worker) Run(ctx context.Context) error {
 					running.Go(work)
 				}
 			}()
-			if err := h.run(ctx, context.WithValue(handling, workerKey{}, runningWorker{handling, &w.Client.isolation})); err != nil {
+			if err := h.run(ctx); err != nil {
 				stop(&refused{err})
 			}
 			exited = false
@@ -114,49 +115,72 @@ type handler struct {
 	warnShow *sync.Once
 	backlog  *backlog
 
-	postponedAt time.Time // when it last gave a job back with Postpone(0)
+	handling    context.Context // of its jobs; it ends when StopTime is over
+	next        *Job            // came with the last report; nil: none did
+	doneIsQuick bool            // the last call of Done took less than quickDone
+	postponedAt time.Time       // when it last gave a job back with Postpone(0)
 }
 
-// run gets and does jobs until ctx ends. The jobs themselves end with handling.
-func (h *handler) run(ctx, handling context.Context) error {
+// quickDone is how long a fetched job may wait for the function Done of the job before it.
+const quickDone = time.Millisecond
+
+// run gets and does jobs until ctx ends.
+func (h *handler) run(ctx context.Context) (err error) {
 	for {
-		j, err := h.supply.next(ctx)
+		j := h.next
+		h.next = nil
 		if j == nil {
-			return err
+			if j, err = h.supply.next(ctx); j == nil {
+				return err
+			}
+			h.accept(j)
 		}
-		h.take(ctx, handling, j)
+		h.take(ctx, j)
 	}
+}
+
+// accept begins to renew the lease of a job that has just arrived.
+func (h *handler) accept(j *Job) {
+	j.client = h.w.Client
+	j.lease = keepLease(h.handling, j.client, j)
 }
 
 // take runs a job, or gives it back.
-func (h *handler) take(ctx, handling context.Context, j *Job) {
+func (h *handler) take(ctx context.Context, j *Job) {
 	c := h.w.Client
+	l := j.lease
 	defer c.isolation.leave()
 	if _, finished := h.backlog.succeeded.Load(j.ID); finished {
+		l.stop()
 		j.release()
 		return
 	}
-	j.client = c
-	l := keepLease(handling, c, j)
-	j.lease = l
 	end, admitted := c.isolation.admit(ctx, c.isSuspect(ctx, j))
 	defer end()
 	mayStart := admitted && ctx.Err() == nil && l.ctx.Err() == nil
 	if !mayStart && j.retries() { // nobody else would get a job with RETRY 0
 		first, until := l.stop()
-		h.report(handling, &report{job: j, command: "NACK", options: []any{"FREE"}, first: first, until: until})
+		h.report(&report{job: j, command: "NACK", options: []any{"FREE"}, first: first, until: until})
 		return
 	}
-	h.do(handling, j, l)
+	h.do(ctx, j)
 }
 
-// do calls the function for a job, and tells the broker how it ended, also if the function does not return.
-func (h *handler) do(ctx context.Context, j *Job, l *lease) {
+// isReady reports whether the handler could start a job right after its report.
+func (h *handler) isReady(ctx context.Context) bool {
+	hookIsQuick := h.w.Done == nil || h.doneIsQuick
+	return hookIsQuick && ctx.Err() == nil && h.w.Client.isolation.isOpen()
+}
+
+// do calls the function for a job, and tells the broker how it ended, also if the function does not return. Unless ctx has ended, it
+// asks for the next job in the same round trip.
+func (h *handler) do(ctx context.Context, j *Job) {
+	l := j.lease
 	began := time.Now()
 	var err error
 	returned := false
 	finished := false
-	j.limit = timeLimit{handler: h, handling: ctx}
+	j.limit = timeLimit{handler: h}
 	j.LimitTime(h.w.TimeLimit)
 	defer func() {
 		if p := recover(); p != nil {
@@ -171,14 +195,19 @@ func (h *handler) do(ctx context.Context, j *Job, l *lease) {
 		case overdue == nil:
 			command, options := h.outcome(l.ctx, j, err)
 			first, until := l.stop()
-			h.report(ctx, &report{job: j, command: command, options: options, revision: j.revision, success: finished, first: first, until: until})
+			r := &report{job: j, command: command, options: options, revision: j.revision, success: finished, first: first, until: until}
+			r.fetches = h.isReady(ctx)
+			h.report(r)
+			h.next = r.next
 		case finished:
-			h.reportLateSuccess(ctx, j, l)
+			h.reportLateSuccess(j)
 		default:
 			err = overdue
 		}
 		if h.w.Done != nil {
+			called := time.Now()
 			h.w.Done(j, took, err)
+			h.doneIsQuick = time.Since(called) < quickDone
 		}
 	}()
 	handling := &handlerContext{Context: l.ctx}

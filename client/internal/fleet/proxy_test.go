@@ -51,6 +51,7 @@ type fault struct {
 type exchange struct {
 	command, reply string
 	fault          fault
+	follows        bool // it came in the same write as the command before it
 }
 
 // pipelineMax is how many commands of a connection can wait for their replies.
@@ -110,6 +111,7 @@ func (p *proxy) accept(conn net.Conn) {
 func (p *proxy) forwardCommands(client, broker *respconn.Conn, pending chan<- exchange) {
 	defer broker.Close()
 	for len(pending) < pipelineMax {
+		follows := client.In.Buffered() > 0
 		value, err := client.Reply() // a command has the form of an array reply
 		list, _ := value.([]any)
 		if err != nil || len(list) == 0 {
@@ -120,7 +122,7 @@ func (p *proxy) forwardCommands(client, broker *respconn.Conn, pending chan<- ex
 			words = append(words, fmt.Sprint(word))
 		}
 		words[0] = strings.ToUpper(words[0])
-		e := exchange{command: strings.Join(words, " ")}
+		e := exchange{command: strings.Join(words, " "), follows: follows}
 		e.fault = p.faultFor(e.command)
 		if e.fault.withhold {
 			words = []string{"PING"} // its reply keeps the place in a pipeline
@@ -237,6 +239,11 @@ func (p *proxy) seen(pattern string) []exchange {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	return slices.DeleteFunc(slices.Clone(p.history), func(e exchange) bool { return !wanted.MatchString(e.command) })
+}
+
+// roundTrips returns how many writes of the clients have been answered.
+func (p *proxy) roundTrips() int {
+	return len(slices.DeleteFunc(p.seen(""), func(e exchange) bool { return e.follows }))
 }
 
 // await waits until n commands have matched a pattern, and returns the nth.

@@ -3,6 +3,7 @@ package jobtests
 import (
 	"context"
 	"net"
+	"regexp"
 	"testing"
 	"time"
 
@@ -43,10 +44,21 @@ type refusingConn struct {
 
 func (c refusingConn) Write(b []byte) (int, error) {
 	if text := c.refusal(string(b)); text != "" {
-		_, err := c.Conn.Write(servertest.Command("DEBUG", "ERROR", text))
+		_, fetch := cutFetch(string(b))
+		_, err := c.Conn.Write(append(servertest.Command("DEBUG", "ERROR", text), fetch...))
 		return len(b), err
 	}
 	return c.Conn.Write(b)
+}
+
+var laterFetch = regexp.MustCompile(`\n\*\d+\r\n\$6\r\nGETJOB\r`)
+
+// cutFetch splits a write before the GETJOB that follows its first command.
+func cutFetch(write string) (first, fetch string) {
+	if at := laterFetch.FindStringIndex(write); at != nil {
+		return write[:at[0]+1], write[at[0]+1:]
+	}
+	return write, ""
 }
 
 func add(t *testing.T, c *client.Client, queue string, options ...client.Option) (id string) {

@@ -25,7 +25,8 @@ func nacks(t *testing.T, addr string) (*client.Client, <-chan string) {
 	sent := make(chan string, 100)
 	return refusing(t, addr, func(request string) string {
 		if strings.Contains(request, "NACK") {
-			sent <- strings.ReplaceAll(request, "\r\n", " ")
+			report, _ := cutFetch(request)
+			sent <- strings.ReplaceAll(report, "\r\n", " ")
 		}
 		return ""
 	}), sent

@@ -15,4 +15,7 @@ var (
 
 	// Discovery is the time after which a node is asked for the other nodes again. They are added and replaced while a client runs.
 	Discovery = 10 * time.Second
+
+	// Settings is after how long the settings of a queue are read again.
+	Settings = 5 * time.Second
 )
