@@ -105,6 +105,7 @@ func (c *Client) noteAnswer(ctx context.Context, n *node) {
 		return
 	}
 	update := func() {
+		defer c.nodes.listed(n)
 		if !c.NoDiscovery {
 			c.nodes.discover(ctx, n)
 		}

@@ -58,6 +58,7 @@ type node struct {
 	failures int       // in a row
 	probeAt  time.Time // when an avoided node is probed
 	probing  bool
+	listing  bool      // it is being asked for the other nodes
 	listAt   time.Time // when it is asked for the other nodes again; zero if it failed or was never used
 }
 
@@ -249,11 +250,19 @@ func (l *nodes) answered(n *node) (listDue bool) {
 	n.state = healthy
 	n.failures = 0
 	n.probeAt = time.Time{}
-	listDue = time.Until(n.listAt) <= 0
+	listDue = !n.listing && time.Until(n.listAt) <= 0
 	if listDue {
+		n.listing = true
 		n.listAt = time.Now().Add(pace.Discovery)
 	}
 	return listDue
+}
+
+// listed follows each call of answered that has returned true.
+func (l *nodes) listed(n *node) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	n.listing = false
 }
 
 // startProbes starts the probes that are due. They run in the background, so that a frozen node stalls no call. It waits a moment

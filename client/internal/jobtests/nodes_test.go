@@ -6,6 +6,7 @@ import (
 	"io"
 	"net"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -16,31 +17,48 @@ import (
 	"github.com/disqo/disqo/server/tests/servertest"
 )
 
+// discovering returns a client that always asks for the other nodes, and a function that waits until it has their current list.
+func discovering(t *testing.T, addrs ...string) (c *client.Client, awaitList func()) {
+	discoverAlways(t)
+	var asked atomic.Int64
+	c = connectWith(t, redis.UniversalOptions{Addrs: addrs, Dialer: refusingDialer(func(write string) string {
+		if write == string(servertest.Command("HELLO")) {
+			asked.Add(1)
+		}
+		return ""
+	})})
+	return c, func() {
+		before := asked.Load()
+		servertest.Until(t, "the client has a new list", testTimeout, func() bool {
+			nodeOf(t, c)
+			return asked.Load() >= before+2 // it asks again only after it has taken the last reply
+		})
+	}
+}
+
 // A client hears of a node that joins later, so it goes on when the last of the old nodes is gone.
 func TestNodeJoinsLater(t *testing.T) {
-	discoverAlways(t)
 	old := servertest.Start(t)
 	later := servertest.Start(t)
-	c := connect(t, old.Addr)
+	c, awaitList := discovering(t, old.Addr)
 	add := func() {
 		_, err := c.Add(t.Context(), "q", nil, client.Replicate(1), client.Repeat())
 		require.NoError(t, err)
 	}
 	add()
 	servertest.Join(t, old, later)
-	add()
+	awaitList()
 	old.Stop(t)
 	add()
 }
 
 // The cluster forgets a node, which then runs alone. The client does not use it any more, but a node that the user gave.
 func TestNodeIsForgotten(t *testing.T) {
-	discoverAlways(t)
 	first := servertest.Start(t)
 	forgotten := servertest.Start(t)
 	given := servertest.Start(t)
 	servertest.Join(t, first, forgotten)
-	c := connect(t, first.Addr, given.Addr)
+	c, awaitList := discovering(t, first.Addr, given.Addr)
 	add := func() error {
 		_, err := c.Add(t.Context(), "q", nil, client.Replicate(1), client.Repeat())
 		return err
@@ -50,7 +68,7 @@ func TestNodeIsForgotten(t *testing.T) {
 	require.NoError(t, err)
 	_, err = c.Do(t.Context(), "CLUSTER", "FORGET", id)
 	require.NoError(t, err)
-	require.NoError(t, add())
+	awaitList()
 	first.Stop(t)
 	require.NoError(t, add())
 	given.Stop(t)
