@@ -75,13 +75,15 @@ final class Client
         $this->name = $name = self::unlessEmpty($name);
         $this->tls = $tls = $tls === null ? null : array_filter($tls, fn (mixed $v): bool => $v !== '' && $v !== null);
         $this->log = new Log($log);
-        $this->queueSettings = new Settings();
+        $riders = new Riders();
         // It is static, because a cycle would keep the connections of a dropped client open.
-        $create = static fn (string $at): Node => new Node($at, $user, $password, $tls, $connectTimeout, $name);
+        $create = static fn (string $at): Node =>
+            new Node($at, $user, $password, $tls, $connectTimeout, $name, $riders);
         $given = array_values(array_diff($nodes, array_keys($discovered)));
         $this->nodes = new Nodes($given, $create, $discover, $spread ? new Spread(self::unlessEmpty($seed)) : null);
         $this->nodes->update($nodes, $discovered);
-        $this->failover = new Failover($this->nodes, $this->log, $connectTimeout);
+        $this->failover = new Failover($this->nodes, $this->log, $connectTimeout, $riders);
+        $this->queueSettings = new Settings($this->failover, $riders);
     }
 
     /**
@@ -126,7 +128,18 @@ final class Client
      */
     public function queueSettings(string $queue): array
     {
-        return $this->queueSettings->of($this, $queue);
+        return $this->queueSettings->of($queue);
+    }
+
+    /**
+     * Like queueSettings(), for the options of a new job. They may be a minute old, and the add refreshes them.
+     *
+     * @internal
+     * @return array<string, mixed>
+     */
+    public function settingsForAdd(string $queue): array
+    {
+        return $this->queueSettings->forAdd($queue);
     }
 
     /** Whether the broker is known to be a single node. It is not before the first command. */
@@ -237,7 +250,7 @@ final class Client
             throw new InvalidArgumentException($conflict);
         }
         if ($ttl === null && $delay > 0) {
-            $ttl = min($delay + ($this->queueSettings($queue)['ttl'] ?? self::USUAL_TTL), self::LONGEST_TTL);
+            $ttl = min($delay + ($this->settingsForAdd($queue)['ttl'] ?? self::USUAL_TTL), self::LONGEST_TTL);
         }
         $options = [...($async ? ['ASYNC'] : []), ...($group === null ? [] : ['GROUP', $group])];
         $values = [
@@ -260,7 +273,8 @@ final class Client
         $repeat = $repeat || ($unique !== null && !$replace);
         $add = function (array $options) use ($queue, $bodies, $timeout, $repeat, $followUp): array {
             $job = fn (string $body): array => ['ADDJOB', $queue, $body, (int) ceil($timeout * 1000), ...$options];
-            return $this->submit(array_map($job, $bodies), $timeout, $repeat, $followUp);
+            $submit = fn (): array => $this->submit(array_map($job, $bodies), $timeout, $repeat, $followUp);
+            return $this->queueSettings->refreshDuring($queue, $submit);
         };
         try {
             return $add($followUp ? [...$options, 'FOLLOWUP'] : $options);
@@ -384,13 +398,24 @@ final class Client
      *
      * @param list<string|int> $words
      * @param bool $held whether the words have HELD: see hold()
-     * @param ?string $done the id of a job that the same write acknowledges first. It is set to null if that succeeds
+     * @param ?string $done the id of a job that the same write acknowledges first. It is set to null if that succeeds.
+     *     If neither command gets through, they are not repeated: the reply is empty
+     * @param ?string $result that of the job $done
      */
-    public function fetch(array $words, float $limit, bool $held = false, ?string &$done = null): mixed
-    {
+    public function fetch(
+        array $words,
+        float $limit,
+        bool $held = false,
+        ?string &$done = null,
+        ?string $result = null,
+    ): mixed {
         $nodes = $this->nodes;
-        $get = static function (Node $node) use ($words, $limit, $held, $nodes, &$done): mixed {
-            $reply = $node->fetch($words, $limit, $done);
+        $attempts = 0;
+        $get = static function (Node $node) use ($words, $limit, $held, $nodes, &$done, $result, &$attempts): mixed {
+            if ($done !== null && $attempts++ > 0) {
+                return [];
+            }
+            $reply = $node->fetch($words, $limit, $done, $result);
             if ($reply && $held) {
                 $node->setAside();
                 foreach ($nodes->leftFor($node) as $former) {

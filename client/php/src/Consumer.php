@@ -30,9 +30,6 @@ final class Consumer
     private readonly Lease $lease;
     private readonly Reports $reports;
 
-    /** The job whose acknowledgement goes with the next GETJOB. */
-    private ?Job $completed = null;
-
     /**
      * @param bool $held whether jobs return to their queue as soon as this process is gone
      * @param ?Closure(): bool $waits whether replace() should still wait for the end of an outage; null: it does not
@@ -57,17 +54,56 @@ final class Consumer
      */
     public function next(array $queues, float $wait): ?Job
     {
-        $done = $this->completed?->id;
+        return $this->unlessSucceeded($this->fetch($queues, $wait));
+    }
+
+    /**
+     * Like complete(), but the same write takes a job that is at this node already. It never waits for a job, so an
+     * acknowledgement that does not get through is sent again at once, alone. Call next() if it returns null.
+     *
+     * @param list<string> $queues
+     */
+    public function completeAndTake(Job $job, array $queues): ?Job
+    {
+        if ($job->sawLoss() || !$this->reports->isEmpty()) { // it may need its token, or wait as the others do
+            $this->complete($job);
+            return null;
+        }
+        $result = $this->resultOf($job);
+        $done = $job->id;
+        $next = null;
         try {
-            $job = $this->fetch($queues, $wait, $done);
+            $next = $this->fetch($queues, 0.0, $done, $result);
+        } catch (DisqoException) {
+            return null; // next() meets the error again if it lasts
         } finally {
-            $again = $done === null ? null : $this->completed;
-            $this->completed = null;
-            if ($again !== null) {
-                $this->finish($again, 'ACKJOB');
+            if ($done !== null) {
+                $seconds = $next === null ? self::REPORT_TIME : 0.0; // a fetched job waits for only one attempt
+                $this->report($job, 'ACKJOB', $job->id, self::resultOption($result), $seconds);
             }
         }
-        if ($job !== null && ($job->id === $done || $this->reports->hasSuccess($job->id))) {
+        return $this->unlessSucceeded($next, $done);
+    }
+
+    /** Calls a function before the fetched job starts. If it ends the process, the job goes back and uses no try. */
+    public function beforeStart(Closure $action): void
+    {
+        $this->lease->setWaiting(true);
+        try {
+            $action();
+        } finally {
+            $this->lease->setWaiting(false);
+        }
+    }
+
+    /**
+     * Drops a fetched job if it has succeeded here, and the broker did not know that when it delivered the job.
+     *
+     * @param ?string $late the id of a job that was acknowledged only after the fetch
+     */
+    private function unlessSucceeded(?Job $job, ?string $late = null): ?Job
+    {
+        if ($job !== null && ($job->id === $late || $this->reports->hasSuccess($job->id))) {
             $this->lease->release();
             return null;
         }
@@ -76,18 +112,19 @@ final class Consumer
 
     /**
      * @param list<string> $queues
-     * @param ?string $done see Client::fetch()
+     * @param ?string $done see Client::fetch(), also for $result
      */
-    private function fetch(array $queues, float $wait, ?string &$done): ?Job
+    private function fetch(array $queues, float $wait, ?string &$done = null, ?string $result = null): ?Job
     {
         $this->lease->prepare();
         $this->lease->release();
         $this->reports->repeat();
         $time = $wait > 0 ? ['TIMEOUT', max(1, (int) ($wait * 1000))] : ['NOHANG', 'LOCAL'];
         $words = ['GETJOB', 'WITHTRIES', ...$time, 'WITHCOUNTERS', 'WITHTOKEN', 'WITHKICKS'];
+        $limit = $wait + Client::ANSWER_TIME;
         $reply = $this->held
-            ? $this->fetchHeld([...$words, 'HELD', 'FROM', ...$queues], $wait + Client::ANSWER_TIME, $done)
-            : $this->client->fetch([...$words, 'FROM', ...$queues], $wait + Client::ANSWER_TIME, done: $done);
+            ? $this->fetchHeld([...$words, 'HELD', 'FROM', ...$queues], $limit, $done, $result)
+            : $this->client->fetch([...$words, 'FROM', ...$queues], $limit, done: $done, result: $result);
         if (!$reply) {
             return null;
         }
@@ -101,10 +138,10 @@ final class Consumer
     }
 
     /** @param list<string|int> $words */
-    private function fetchHeld(array $words, float $limit, ?string &$done): mixed
+    private function fetchHeld(array $words, float $limit, ?string &$done, ?string $result): mixed
     {
         try {
-            return $this->lease->fetchHeld($words, $limit, $done);
+            return $this->lease->fetchHeld($words, $limit, $done, $result);
         } catch (Unanswered | Unreachable $e) { // the keeper does not have the application's logger
             $this->log->warning('no job can be fetched', ['error' => $e->getMessage()]);
             throw $e;
@@ -123,27 +160,33 @@ final class Consumer
         $this->lease->limit($seconds);
     }
 
-    /** Like complete(), but it may leave the acknowledgement to next() or flush(). Call one of them at once. */
+    /** @deprecated It does what complete() does. To save a round trip, call completeAndTake(). */
     public function completeWithNext(Job $job): void
     {
-        if ($job->result() !== null || $job->sawLoss() || !$this->reports->isEmpty()) {
-            $this->complete($job);
-            return;
-        }
-        $this->lease->release();
-        $this->completed = $job;
+        $this->complete($job);
     }
 
     /** Acknowledges a job with its result, if it has one that the broker can take. */
     public function complete(Job $job): void
     {
+        $this->finish($job, 'ACKJOB', ...self::resultOption($this->resultOf($job)));
+    }
+
+    /** @return list<string> */
+    private static function resultOption(?string $result): array
+    {
+        return $result === null ? [] : ['RESULT', $result];
+    }
+
+    /** Returns null if the job has no result that the broker can take. */
+    private function resultOf(Job $job): ?string
+    {
         try {
-            $option = $job->result() === null ? [] : ['RESULT', self::encode($job->result())];
+            return $job->result() === null ? null : self::encode($job->result());
         } catch (Throwable $e) { // the user's jsonSerialize() can throw anything
             $this->dropResult($job, $e);
-            $option = [];
+            return null;
         }
-        $this->finish($job, 'ACKJOB', ...$option);
     }
 
     /** Ends a job as failed. If the broker refuses that, it is acknowledged all the same, so that it does not run again. */
@@ -248,10 +291,6 @@ final class Consumer
     /** Repeats the reports that an outage has held up, at most until a time of Clock. Call it before stopping. */
     public function flush(float $until): void
     {
-        if ($this->completed !== null) {
-            $this->finish($this->completed, 'ACKJOB');
-            $this->completed = null;
-        }
         $this->reports->flush($until);
     }
 
@@ -261,21 +300,25 @@ final class Consumer
         $this->lease->close();
     }
 
-    /** @param list<string|int> $options */
-    private function report(Job $job, string $command, string $target, array $options): void
+    /**
+     * @param list<string|int> $options
+     * @param ?float $seconds see send()
+     */
+    private function report(Job $job, string $command, string $target, array $options, ?float $seconds = null): void
     {
         try {
-            $this->send($job, $target, fn () => $this->tellOrSimplify($job, $command, $target, $options));
+            $this->send($job, $target, fn () => $this->tellOrSimplify($job, $command, $target, $options), $seconds);
         } catch (DisqoException $e) {
             $context = ['command' => $command, 'error' => $e->getMessage()] + $job->context();
             $this->log->error('the broker did not hear how a job ended, so it may come again', $context);
         }
     }
 
-    private function send(Job $job, string $target, Closure $report): void
+    /** @param ?float $seconds for which the report is repeated before the worker goes on; null: as the lease allows */
+    private function send(Job $job, string $target, Closure $report, ?float $seconds = null): void
     {
         $left = $this->lease->release($job->delivery());
-        $this->reports->send($target, $report, min($left, self::REPORT_TIME), $job->context());
+        $this->reports->send($target, $report, $seconds ?? min($left, self::REPORT_TIME), $job->context());
     }
 
     /**

@@ -16,6 +16,7 @@ final class Failover
         private readonly Nodes $nodes,
         private readonly Log $log,
         private readonly float $connectTimeout,
+        private readonly Riders $riders,
     ) {
     }
 
@@ -119,13 +120,13 @@ final class Failover
             $reply = $this->reconnecting($node, $command, $repeat, $greeting ?? $this->connectTimeout, $later);
         } catch (DisqoException $e) {
             if ($e instanceof Refused && Remedy::for($e) !== Remedy::OtherNode) {
-                $this->answered($node);
+                $this->nodes->answered($node);
             } else {
                 $this->lost($node, $e, $node->timedOut ? Clock::now() - $start : 0.0);
             }
             throw $e;
         }
-        $this->answered($node);
+        $this->nodes->answered($node);
         return $reply;
     }
 
@@ -159,7 +160,20 @@ final class Failover
         if ($node->connect($greeting)) {
             $this->nodes->learn($node->hello); // now, because the node may fail during the command
         }
-        return $command($node);
+        return $node->listAt > Clock::now() ? $command($node) : $this->discovering($node, $command);
+    }
+
+    /** Runs a command, and asks the node for the other nodes in the same write. */
+    private function discovering(Node $node, Closure $command): mixed
+    {
+        try {
+            return $this->riders->carry(['HELLO'], fn (): mixed => $command($node), $hello);
+        } finally {
+            if ($hello !== null) {
+                $node->listAt = Clock::now() + Nodes::LIST_AGAIN;
+                $this->nodes->learn($hello);
+            }
+        }
     }
 
     private function lost(Node $node, DisqoException $e, float $waited): void
@@ -170,19 +184,6 @@ final class Failover
             $error = trim(($e->getPrevious() ?? $e)->getMessage());
             $context = ['node' => $node->address, 'error' => $error, 'again' => round($wait, 3)];
             $this->log->warning('a node does not answer; using another one', $context);
-        }
-    }
-
-    /** Notes that a node works. From time to time, it is asked for the other nodes. */
-    private function answered(Node $node): void
-    {
-        if (!$this->nodes->answered($node)) {
-            return;
-        }
-        try {
-            $this->nodes->learn($node->call(['HELLO'], $this->connectTimeout));
-        } catch (DisqoException) {
-            return; // it is asked again later
         }
     }
 }

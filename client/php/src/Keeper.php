@@ -12,10 +12,11 @@ namespace Disqo;
  * these lines:
  *
  *     settings VALUE    the arguments for a client, before the first job and when they change
- *     fetch VALUE       the words, limit and $done of Client::fetch(). The answer has the class of an error or null,
- *                       the error's message or the reply, $done, and the discovered nodes
+ *     fetch VALUE       the words, limit, $done and $result of Client::fetch(). The answer has the class of an error
+ *                       or null, the error's message or the reply, $done, and the discovered nodes
  *     hold ID TRIES     renew this job. The keeper says "lost" if the lease may be lost, and "gone" if the broker
  *                       says so
+ *     waits 1|0         whether the job has yet to start. If the worker ends then, that is no failure and no crash
  *     limit SECONDS     stop renewing it after this time, and send a NACK. 0: never
  *     release           stop renewing it
  *     end               the same, and answer with the seconds that are left of the lease
@@ -55,6 +56,7 @@ final class Keeper
     private float $got = 0.0;
     private int $tries = 0;
     private bool $saidLost = false;
+    private bool $waits = false;
 
     private ?string $text = null; // the progress that each WORKING carries
     private float $nextText = 0.0; // when the text may change
@@ -97,7 +99,7 @@ final class Keeper
                 $this->beat();
             }
         }
-        if ($this->held && $this->id !== null) {
+        if ($this->held && $this->id !== null && !$this->waits) {
             $this->client = new Client(...$this->settings); // closes the job's connection, which counts as a crash
             Clock::sleep(self::CRASH_TIME);
         }
@@ -136,6 +138,7 @@ final class Keeper
             'settings' => $this->client = new Client(...$this->settings = self::decode(...$arguments)),
             'fetch' => $this->fetch(...self::decode(...$arguments)),
             'hold' => $this->hold(...$arguments),
+            'waits' => $this->waits = $arguments[0] === '1',
             'limit' => $this->limit((int) $arguments[0]),
             'release' => $this->release(),
             'end', 'failed' => $this->end($verb === 'failed'),
@@ -143,10 +146,10 @@ final class Keeper
     }
 
     /** @param list<string|int> $words */
-    private function fetch(array $words, float $limit, ?string $done): void
+    private function fetch(array $words, float $limit, ?string $done, ?string $result = null): void
     {
         try {
-            $reply = $this->client->fetch($words, $limit, true, $done);
+            $reply = $this->client->fetch($words, $limit, true, $done, $result);
             $outcome = [null, $reply];
         } catch (DisqoException $e) {
             $reply = null;
@@ -177,6 +180,7 @@ final class Keeper
     private function hold(string $id, string $tries = '0'): void
     {
         [$this->id, $this->tries, $this->saidLost] = [$id, (int) $tries, false];
+        $this->waits = false;
         $this->got = Clock::now();
         [$this->next, $this->until] = [$this->got + self::FIRST_BEAT, null];
         $this->text = null;
@@ -317,7 +321,7 @@ final class Keeper
         if ($this->id === null || !Job::comesAgain($this->id)) {
             return;
         }
-        $options = $failed
+        $options = $failed && !$this->waits
             ? Failure::options($this->client, $this->id, $this->tries, 'the process of the worker ended')
             : ['FREE'];
         try {

@@ -55,13 +55,13 @@ final class Lease
      * Runs a GETJOB with HELD in the keeper. Only that process can keep the connection busy while a handler runs.
      *
      * @param list<string|int> $words
-     * @param ?string $done see Client::fetch()
+     * @param ?string $done see Client::fetch(), also for $result
      */
-    public function fetchHeld(array $words, float $limit, ?string &$done): mixed
+    public function fetchHeld(array $words, float $limit, ?string &$done, ?string $result = null): mixed
     {
         $this->prepare();
         $this->shareSettings();
-        $this->keeper->write('fetch ' . Keeper::encode([$words, $limit, $done]));
+        $this->keeper->write('fetch ' . Keeper::encode([$words, $limit, $done, $result]));
         $line = $this->keeper->read($limit * count($this->settings['nodes']))
             ?? throw new Unanswered('the process that renews leases has ended');
         [$error, $reply, $done, $discovered] = Keeper::decode($line);
@@ -135,6 +135,12 @@ final class Lease
     public function limit(int $seconds): void
     {
         $this->keeper->write("limit $seconds");
+    }
+
+    /** Tells the keeper whether the held job has yet to start. If so, the end of this process is not its fault. */
+    public function setWaiting(bool $waits): void
+    {
+        $this->keeper->write('waits ' . (int) $waits);
     }
 
     /** Reads what the keeper has said about the held job. */

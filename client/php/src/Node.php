@@ -15,8 +15,8 @@ final class Node
     /** PHP has no special error for a timeout in connecting, so a failure after this share of the limit is one. */
     private const TIMEOUT_SHARE = 0.9;
 
-    /** For so many seconds after a reply, ADDJOB needs no PING to see that the node is not frozen. */
-    private const JUST_ANSWERED = 0.05;
+    /** A batch needs no PING until its connection has been silent for so many seconds, so that adds do not wait. */
+    private const BATCH_SILENCE_MAX = 30.0;
 
     /** The node that must answer at a discovered address; null at a configured one. */
     public ?string $expectedId = null;
@@ -75,6 +75,7 @@ final class Node
         private readonly ?array $tls,
         private readonly float $connectTimeout,
         private readonly ?string $name = null,
+        private readonly Riders $riders = new Riders(),
     ) {
     }
 
@@ -110,12 +111,16 @@ final class Node
         $this->aside = null;
     }
 
-    /** Makes sure that this process has a connection, and returns whether it is new. A step may take $limit seconds. */
-    public function connect(float $limit): bool
+    /**
+     * Makes sure that this process has a connection, and returns whether it is new. A step may take $limit seconds.
+     *
+     * @param float $silence seconds without a reply after which the connection must answer a PING: see dropIfDead()
+     */
+    public function connect(float $limit, float $silence = self::BATCH_SILENCE_MAX): bool
     {
         $this->leaveInherited();
         $this->timedOut = $this->broke = $this->leaving = false;
-        if ($this->connection !== null && $this->connection->idleTime() > Connection::SILENCE_MAX) {
+        if ($this->connection !== null && $this->connection->idleTime() > $silence) {
             $this->dropIfDead(min($limit, $this->connectTimeout));
         }
         if ($this->connection !== null) {
@@ -142,11 +147,9 @@ final class Node
      */
     public function call(array $words, float $limit): mixed
     {
+        $this->connect($this->connectTimeout, Connection::SILENCE_MAX);
         try {
-            return $this->run(static function (Connection $connection) use ($words, $limit): mixed {
-                $connection->send([$words], $limit);
-                return $connection->receive($limit);
-            });
+            return $this->ask($words, $limit);
         } catch (Refused $e) { // version 0.4 does not know LOCAL, and covers one node without it
             $local = end($words) === 'LOCAL' && in_array($words[0], ['SHOW', 'QPEEK', 'JSCAN'], true);
             $unknown = preg_match('/^ERR (syntax error|wrong number of arguments)/', $e->getMessage()) === 1;
@@ -171,16 +174,21 @@ final class Node
      *
      * @param list<string|int> $words
      * @param ?string $done the id of a job that the same write acknowledges first. It is set to null if that succeeds
+     * @param ?string $result that of the job $done
      */
-    public function fetch(array $words, float $limit, ?string &$done = null): mixed
+    public function fetch(array $words, float $limit, ?string &$done = null, ?string $result = null): mixed
     {
         $this->name(Client::ANSWER_TIME);
         $simplifies = ($words[1] ?? null) === 'WITHTRIES';
+        $report = ['ACKJOB', $done, ...($result === null ? [] : ['RESULT', $result])];
         while (true) {
             $known = $simplifies && $this->unknown !== [] ? $this->withKnownOptions($words) : $words;
             try {
-                return $this->run(static function (Connection $connection) use ($known, $limit, &$done): mixed {
-                    $connection->send($done === null ? [$known] : [['ACKJOB', $done], $known], $limit);
+                return $this->run(function (Connection $connection) use ($known, $limit, $report, &$done): mixed {
+                    $stopped = $this->send($connection, $done === null ? [$known] : [$report, $known], $limit);
+                    if ($stopped !== null) {
+                        return $stopped;
+                    }
                     if ($done !== null && is_int($connection->receive($limit))) {
                         $done = null;
                     }
@@ -197,22 +205,21 @@ final class Node
     }
 
     /**
-     * Runs several commands in one batch, and returns their replies. The node gets all of them before it is told to
-     * execute any. So if the connection was lost meanwhile, the error is Unreachable, not Unanswered.
+     * Runs several commands in one batch, and returns their replies. If the connection was closed before they were
+     * sent, the error is Unreachable, not Unanswered.
      *
      * @param list<list<string|int>> $commands
      * @return list<mixed>
      */
     public function batch(array $commands, float $limit): array
     {
-        $isSingle = count($commands) === 1; // it needs no transaction
         try {
-            $isSingle ? $this->probe() : $this->queue($commands);
+            $this->probe();
         } catch (Unanswered $e) {
             throw new Unreachable('no connection', 0, $e->getPrevious());
         }
         try {
-            return $isSingle ? [$this->call($commands[0], $limit)] : $this->call(['EXEC'], $limit);
+            return count($commands) === 1 ? [$this->ask($commands[0], $limit)] : $this->transact($commands, $limit);
         } catch (Unreachable $e) {
             $this->leaving = $this->broke;
             $this->broke = false;
@@ -248,36 +255,42 @@ final class Node
         return [...array_diff($words, array_keys($this->unknown)), ...$queues];
     }
 
-    /**
-     * Begins a transaction with these commands.
-     *
-     * @param list<list<string|int>> $commands
-     */
-    private function queue(array $commands): void
+    /** @param list<string|int> $words */
+    private function ask(array $words, float $limit): mixed
     {
-        $this->call(['MULTI'], Client::ANSWER_TIME); // alone: if it is refused, the commands would run at once
-        try {
-            $this->run(static function (Connection $connection) use ($commands): ?Refused {
-                $connection->send($commands, Client::ANSWER_TIME);
-                for ($left = count($commands); $left > 0; $left--) {
-                    $reply = $connection->receive(Client::ANSWER_TIME);
-                    if ($reply instanceof Refused) {
-                        return $reply;
-                    }
-                }
-                return null;
-            });
-        } catch (Refused $e) {
-            $this->connection = null; // it is inside MULTI
-            throw $e;
-        }
+        return $this->run(fn (Connection $connection): mixed =>
+            $this->send($connection, [$words], $limit) ?? $connection->receive($limit));
     }
 
-    /** Throws if the connection has broken, or the node has frozen, since the last command. */
+    /**
+     * @param list<list<string|int>> $commands
+     * @return list<mixed>
+     */
+    private function transact(array $commands, float $limit): array
+    {
+        $transaction = new Transaction($commands);
+        return $this->run(fn (Connection $connection): mixed =>
+            $this->send($connection, $transaction->commands(), $limit) ?? $transaction->receive($connection, $limit));
+    }
+
+    /**
+     * Sends commands in one write, behind the riders. The next reply is that of the first command.
+     *
+     * @param list<list<string|int>> $commands
+     * @return ?Refused the error of a node that has stopped, and has run none of them
+     */
+    private function send(Connection $connection, array $commands, float $limit): ?Refused
+    {
+        $riders = $this->riders->waiting();
+        $connection->send([...$riders, ...$commands], $limit);
+        return $this->riders->receive($connection, $riders, $limit);
+    }
+
+    /** Throws if the connection was closed since the last command. It asks the node only if something has arrived. */
     private function probe(): void
     {
         $this->connect($this->connectTimeout);
-        if ($this->connection->idleTime() < self::JUST_ANSWERED && $this->connection->isQuiet()) {
+        if ($this->connection->isQuiet()) {
             return;
         }
         try {
@@ -303,7 +316,7 @@ final class Node
     /** Names the connection, unless it has a name. Each reply may take $limit seconds. */
     private function name(float $limit): void
     {
-        $this->connect($this->connectTimeout);
+        $this->connect(min($limit, $this->connectTimeout), Connection::SILENCE_MAX);
         if ($this->connection->named) {
             return;
         }
@@ -358,7 +371,8 @@ final class Node
 
     /**
      * Logs in, and checks that the right node answers. A frozen node still accepts connections. CLIENT CAPA asks a
-     * node to say LEAVING before it closes the connection; older nodes refuse it.
+     * node to say LEAVING before it closes the connection; older nodes refuse it. At a discovered address, the riders
+     * wait until the node is known to be the right one.
      *
      * @return ?Refused why the node cannot be used
      */
@@ -366,7 +380,8 @@ final class Node
     {
         $isAnonymous = $this->user === null && $this->password === null;
         $logIn = $isAnonymous ? [] : [['AUTH', $this->user ?? 'default', $this->password ?? '']];
-        $connection->send([...$logIn, ['HELLO'], ['CLIENT', 'CAPA', 'leaving']], $limit);
+        $riders = $this->expectedId === null ? $this->riders->waiting() : [];
+        $connection->send([...$logIn, ['HELLO'], ['CLIENT', 'CAPA', 'leaving'], ...$riders], $limit);
         $reply = $logIn === [] ? null : $connection->receive($limit);
         if ($reply instanceof Refused) {
             return $reply;
@@ -381,7 +396,7 @@ final class Node
             throw new Unreachable("node $this->expectedId is not at this address; behind a tunnel, turn discover off");
         }
         $reply = $connection->receive($limit);
-        return self::sendsAway($reply) ? $reply : null;
+        return self::sendsAway($reply) ? $reply : $this->riders->receive($connection, $riders, $limit);
     }
 
     /** @param Closure(Connection): mixed $exchange */

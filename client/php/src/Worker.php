@@ -21,6 +21,9 @@ final class Worker
     /** The longest wait of a GETJOB in seconds, and so of a worker that stops. */
     private const FETCH_TIME = 2.0;
 
+    /** A fetched job may wait for the hook `done` if its last call has taken at most so many seconds. */
+    private const QUICK_HOOK = 0.001;
+
     /** The priority of a job if the producer gives none. */
     private const USUAL_PRIORITY = 1024;
 
@@ -31,6 +34,10 @@ final class Worker
     private readonly Log $log;
     private bool $stopping = false;
     private bool $handling = false;
+    private bool $hookIsQuick = false;
+
+    /** Whether a job with RETRY 0 has come. Such a job would be lost if the hook ended the process before its start. */
+    private bool $sawRetryZero = false;
 
     /** When the time to stop is over, in seconds of Clock. */
     private float $stopAt = INF;
@@ -166,9 +173,9 @@ final class Worker
                 $pause = Consumer::longer($pause);
                 continue;
             }
-            if ($job !== null) {
+            while ($job !== null) {
                 $this->rotate($job->queue);
-                $this->do($job);
+                $job = $this->do($job);
             }
         }
     }
@@ -182,22 +189,61 @@ final class Worker
         }
     }
 
-    private function do(Job $job): void
+    /** Runs a job and reports it. Returns the next job if the report has fetched one. */
+    private function do(Job $job): ?Job
     {
         if ($this->stopping && Job::comesAgain($job->id)) { // with RETRY 0 it cannot go back, so it runs
             $this->consumer->finish($job, 'NACK', 'FREE');
-            return;
+            return null;
         }
+        $this->sawRetryZero = $this->sawRetryZero || !Job::comesAgain($job->id);
         $start = Clock::now();
         $this->limit($this->timeLimit);
         $error = $this->call($job);
         $took = Clock::now() - $start;
-        $isOverdue = $error !== null && $this->isOverdue();
+        $isOverdue = $this->isOverdue();
         $this->limit(0);
-        $error = $isOverdue ? $this->overdue() : $error;
+        $next = null;
+        if ($error !== null) {
+            $error = $isOverdue ? $this->overdue() : $error;
+            $this->reportError($job, $error, $isOverdue);
+        } elseif (!$isOverdue && $this->mayFetchWithReport()) {
+            $next = $this->consumer->completeAndTake($job, $this->queues);
+        } else {
+            $this->consumer->complete($job);
+        }
+        if ($this->done !== null) {
+            $this->callHook(fn () => ($this->done)($job, $took, $error), $next);
+        }
+        return $next;
+    }
+
+    /** A job that comes with the reply to an acknowledgement starts only after the hook. */
+    private function mayFetchWithReport(): bool
+    {
+        $mayWaitForHook = $this->hookIsQuick && !$this->sawRetryZero;
+        return !$this->stopping && ($this->done === null || $mayWaitForHook);
+    }
+
+    /** If the hook throws, run() ends with that error. Before that, the worker stops and gives $next back. */
+    private function callHook(Closure $hook, ?Job $next): void
+    {
+        $start = Clock::now();
+        try {
+            $next === null ? $hook() : $this->consumer->beforeStart($hook);
+        } catch (Throwable $e) {
+            if ($next !== null) {
+                $this->stop();
+                $this->do($next);
+            }
+            throw $e;
+        }
+        $this->hookIsQuick = Clock::now() - $start <= self::QUICK_HOOK;
+    }
+
+    private function reportError(Job $job, Throwable $error, bool $isOverdue): void
+    {
         match (true) {
-            $error === null && $this->done === null => $this->consumer->completeWithNext($job),
-            $error === null => $this->consumer->complete($job),
             $this->consumer->isGone($job) => $this->consumer->finish($job, 'NACK', 'FREE'),
             $isOverdue => $this->fail($job, $error),
             $error instanceof Postpone => $this->postpone($job, $error->seconds, $error->group),
@@ -205,9 +251,6 @@ final class Worker
             $error instanceof Stopped, $job->sawLoss() => $this->consumer->finish($job, 'NACK', 'FREE'),
             default => $this->fail($job, $error),
         };
-        if ($this->done !== null) {
-            ($this->done)($job, $took, $error);
-        }
     }
 
     private function call(Job $job): ?Throwable

@@ -379,7 +379,7 @@ return [
         }
     },
 
-    'an acknowledgement does not wait for the GETJOB that it goes with' => function () use ($gone): void {
+    'an acknowledgement does not wait for the GETJOB that blocks' => function () use ($gone): void {
         [$broker] = Broker::cluster(1);
         $id = $broker->do('ADDJOB', 'q', 'x', 0);
         $code = 'require $argv[1]; $c = new Disqo\Consumer(new Disqo\Client([$argv[2]]), new Disqo\Log(null));'

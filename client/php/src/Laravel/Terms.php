@@ -38,7 +38,7 @@ final class Terms
             $retryUntil = (int) (json_decode($payload, true)['retryUntil'] ?? 0);
             $ttl += max($delay, $retryUntil - time());
         }
-        $settings = $this->client->queueSettings($queue);
+        $settings = $this->client->settingsForAdd($queue);
         $retry = $this->retryAfter ?? (($settings['retry'] ?? 0) ?: self::RETRY);
         return [
             'delay' => $delay,
@@ -52,7 +52,7 @@ final class Terms
 
     /**
      * Returns payload and options of a job that continues accepted work, so that no setting may refuse it. An ORDERED
-     * queue takes no DELAY: there the job waits when its turn has come.
+     * queue takes no DELAY: there the job waits when its turn has come. That needs fresh settings.
      *
      * @return array{string, array<string, int|string|bool|null>}
      */
@@ -80,7 +80,7 @@ final class Terms
 
     private function ttl(string $queue): int
     {
-        return $this->ttl ?? $this->client->queueSettings($queue)['ttl'] ?? $this->longestTtl();
+        return $this->ttl ?? $this->client->settingsForAdd($queue)['ttl'] ?? $this->longestTtl();
     }
 
     private function longestTtl(): int
