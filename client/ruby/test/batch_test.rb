@@ -21,6 +21,13 @@ class BatchTest < DisqoTest
     assert_operator @broker.call("INFO", "commandstats")[/cmdstat_ackjob:calls=(\d+)/, 1].to_i, :<, ids.size
   end
 
+  def test_not_all_threads_wait_for_the_same_round_trip
+    @client.add_all("q", Array.new(300, ""))
+    work(watched, threads: 9) { nil }
+    wait("all jobs are done") { @broker.jobs.zero? }
+    assert_operator @commands.filter_map { |name, *ids| ids.size if name == "ACKJOB" }.max, :<=, 3
+  end
+
   def test_short_jobs_and_adds_cost_no_thread_ping_or_renewal
     Disqo::Timing.stub(:now, Disqo::Timing.now) do # however slow the machine is
       before = Thread.list

@@ -18,7 +18,7 @@ module Disqo
       @order = queues # of the next GETJOB
       @round_robin = round_robin
       @held = held # such a job needs a connection of its own
-      @batcher = (Batcher.new { |requests| serve(requests) } if threads > 1 && !held)
+      @batcher = (Batcher.new(batch_size(threads)) { |requests| serve(requests) } if threads > 1 && !held)
       @dry = false # whether the last fetch has found too few jobs
     end
 
@@ -41,6 +41,10 @@ module Disqo
     def acknowledge(job, result, free:) = submit(Request.new(job, result, free)) || [false, nil]
 
     private
+
+    # If all threads shared a round trip, the processor would be idle during it. So some run while others wait.
+    # @rbs (Integer) -> Integer
+    def batch_size(threads) = [threads.fdiv(3).ceil, 2].max
 
     # @rbs (Request) -> [bool, Job?]?
     def submit(request) = @batcher ? @batcher.call(request) : serve([request]).first
