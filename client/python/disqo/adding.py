@@ -4,7 +4,7 @@ import time
 from typing import Any, List, Sequence
 
 from .errors import NODE_FAILURES, Action, Unanswered, Unreachable, action, code
-from .node import Command, Node
+from .node import Aside, Command, Node
 from .nodes import Nodes
 from .pauses import pauses
 
@@ -13,7 +13,8 @@ _ATTEMPTS_HERE = 3  # then other nodes are asked: this one may be cut off from t
 _LONGEST_PAUSE = 1.0
 
 
-def add_jobs(nodes: Nodes, commands: Sequence[Command], limit: float, repeat: bool, followup: bool) -> List[Any]:
+def add_jobs(nodes: Nodes, commands: Sequence[Command], limit: float, repeat: bool, followup: bool,
+             asides: Sequence[Aside] = ()) -> List[Any]:
     """Run ADDJOBs, and return their replies, with errors. It raises an error if no job's outcome is known.
 
     limit is how many seconds a reply may take; no repetition starts after that time. repeat says that the commands
@@ -29,7 +30,8 @@ def add_jobs(nodes: Nodes, commands: Sequence[Command], limit: float, repeat: bo
             replies[i] = error
 
     def ask(node: Node) -> None:
-        answers = nodes.run(node, [commands[i] for i in pending], limit, repeat=repeat, on_lost_reply=note_lost)
+        answers = nodes.run(node, [commands[i] for i in pending], limit, repeat=repeat, on_lost_reply=note_lost,
+                            asides=asides)
         again = []
         for i, answer in zip(pending, answers):
             what = action(answer)

@@ -18,6 +18,7 @@ from .keys import cancel, cancel_key, explain_replace, find, key_options
 from .node import ANSWER_TIME, Command, Kept, Node, Release
 from .nodes import Nodes
 from .pauses import pauses
+from .replies import fields as fields
 from .results import Outcome, outcome_of
 from .settings import Settings
 
@@ -30,11 +31,6 @@ _REFUSAL_TIME = 5.0  # seconds for which an unknown option is left out. The node
 _SURVEY_PAUSE = 10.0  # seconds
 _SILENT = b"incomplete: no answer from "
 _WAIT_TIME = 5.0  # seconds; the longest wait of one WAITJOB. A node that hangs is noticed only after it.
-
-
-def fields(reply: List[Any]) -> Dict[str, Any]:
-    """Return the fields in a reply of SHOW by their names."""
-    return {name.decode(): value for name, value in zip(reply[::2], reply[1::2])}
 
 
 def _unless_empty(key: Optional[Text]) -> Optional[Text]:
@@ -93,7 +89,7 @@ class Client:
         self._held: Dict[str, List[Optional[Release]]] = {}  # see getjob
         self._survey_at = 0.0  # time.monotonic() from which survey asks the cluster again
         # A reference to self would keep the connections of a dropped client until the garbage collector runs.
-        self._settings = Settings(lambda queue: fields(_execute(nodes, ("QGET", queue), ANSWER_TIME) or []))
+        self._settings = Settings(lambda queue: _execute(nodes, ("QGET", queue), ANSWER_TIME))
 
     def close(self) -> None:
         """End all connections."""
@@ -227,7 +223,7 @@ class Client:
         unique = _unless_empty(unique)
         group = _unless_empty(group)
         if delay and ttl is None:
-            ttl = min(seconds_of(delay) + self.settings(queue).get("ttl", USUAL_TTL), SECONDS_MAX)
+            ttl = min(seconds_of(delay) + self._settings.for_add(queue).get("ttl", USUAL_TTL), SECONDS_MAX)
         words: List[Union[Text, int]] = []
         for name, duration in (("DELAY", delay or None), ("RETRY", retry), ("TTL", ttl), ("KEEP", keep)):
             if duration is not None:
@@ -249,9 +245,11 @@ class Client:
 
     def _add_jobs(self, commands: Sequence[Command], followup: bool, limit: float, repeat: bool) -> List[Any]:
         """Run ADDJOBs, and return their replies. FOLLOWUP is left out if the broker does not know it."""
+        asides = self._settings.refresh({command[1] for command in commands})
         if not followup:
-            return add_jobs(self._nodes, commands, limit, repeat, followup)
-        replies = add_jobs(self._nodes, [(*command, "FOLLOWUP") for command in commands], limit, repeat, followup)
+            return add_jobs(self._nodes, commands, limit, repeat, followup, asides)
+        followups = [(*command, "FOLLOWUP") for command in commands]
+        replies = add_jobs(self._nodes, followups, limit, repeat, followup, asides)
         refused = [i for i, reply in enumerate(replies) if too_old(reply)]
         if refused:
             again = add_jobs(self._nodes, [commands[i] for i in refused], limit, repeat, followup)
@@ -424,15 +422,10 @@ class Client:
         return [[*row, b"tries", row[4]] for row in reply or []] if "WITHTRIES" in counters else reply
 
     def _get(self, node: Node, words: Command, seconds: float, held: bool) -> Any:
+        node.close_spare()
         kept: List[Release] = []
         reply = self._nodes.run(node, [["GETJOB", *words]], seconds + ANSWER_TIME, kept if held else None)[0]
-        if held:
-            jobs = [f"{row[1].decode()}:{row[8]}" for row in reply] if isinstance(reply, list) else []
-            if not jobs:
-                kept[0]()
-            # Each job takes one element when it ends. The last one finds the function.
-            ends = [*kept, *[None] * (len(jobs) - 1)]
-            self._held.update((job, ends) for job in jobs)
+        self._hold(reply if isinstance(reply, list) else [], kept)
         if action(reply) is Action.OTHER_NODE_IF_ACCEPTED:
             self._nodes.avoid(node, reply)
         if temporary(reply):
@@ -440,6 +433,16 @@ class Client:
         if isinstance(reply, Exception):
             raise reply
         return reply
+
+    def _hold(self, rows: List[Any], kept: List[Release]) -> None:
+        """If GETJOB has kept its connection, let that last until the jobs in these rows are released."""
+        if not kept:
+            return
+        if not rows:
+            kept[0]()
+        # Each job takes one element when it ends. The last one finds the function.
+        ends = [*kept, *[None] * (len(rows) - 1)]
+        self._held.update((f"{row[1].decode()}:{row[8]}", ends) for row in rows)
 
     def release(self, job: str) -> None:
         """Note that a job is not held any more."""

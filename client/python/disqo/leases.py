@@ -139,6 +139,11 @@ class Leases:
                 self._changed.wait()
             return lease.until if lease else time.monotonic()
 
+    def end_own(self, job: str) -> bool:
+        """Stop keeping a job as end() does. Return False if the parent of this process must report it."""
+        self.end(job)
+        return job not in self._inherited
+
     def finish(self, job: str, *command: Union[str, bytes, int], otherwise: Optional[Fallback] = None,
                fenced: bool = False) -> None:
         """Send how a job ended to one node after another until one answers.
@@ -187,17 +192,6 @@ class Leases:
                 return
             else:
                 self._last_attempt.wait(wait)
-
-    def acknowledge(self, jobs: Sequence[str]) -> bool:
-        """Try once to report the success of jobs with one command. If that fails, each of them needs finish()."""
-        for job in jobs:
-            self.end(job)
-        ids = [job.partition(":")[0] for job in jobs if job not in self._inherited]
-        if ids and isinstance(self._client.tell("ACKJOB", ids[:1], *ids[1:])[0], Exception):
-            return False
-        for job in jobs:
-            self._client.release(job)
-        return True
 
     def give_back(self, jobs: Sequence[str]) -> None:
         """Return jobs that were not done to their queues. That uses up no try."""

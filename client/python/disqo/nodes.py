@@ -12,7 +12,7 @@ from urllib.parse import urlsplit
 
 from .connection import Endpoint
 from .errors import NODE_FAILURES, DisqoError, InvalidValue, Unanswered, Unreachable, broke
-from .node import ANSWER_TIME, Command, Node, Release
+from .node import ANSWER_TIME, Aside, Command, Node, Release
 from .ranks import Ranks
 
 log = logging.getLogger("disqo")
@@ -24,7 +24,6 @@ _LONGEST_PAUSE = 5.0  # the same after many
 _NEWS_AGAIN = 8  # after so many failures in a row, there is another line in the log
 _GREETING_TIME = 1.5  # seconds for each step of connecting, if another node could take the command
 _PROBE_WAIT = 0.1  # seconds for which a call waits for the probes that it has started
-_LIST_TIME = 1.0
 _LIST_AGAIN = 10.0  # nodes are added and replaced while a client runs
 
 _all: "weakref.WeakSet[Nodes]" = weakref.WeakSet()
@@ -53,7 +52,7 @@ class Nodes:
         self._lock = threading.Lock()
         self._closed = False
         self._members: Set[str] = set()  # the IDs in the latest reply to HELLO
-        self._list_at = 0.0  # time.monotonic() when a node is asked for the others
+        self._list_at = time.monotonic() + _LIST_AGAIN  # when a node is asked for the others; each greeting does too
         places = []
         for address in addresses:
             if not isinstance(address, str) or "/" in address or "@" in address:
@@ -151,7 +150,7 @@ class Nodes:
 
     def run(self, node: Node, commands: Sequence[Command], limit: float,
             kept: Optional[List[Release]] = None, repeat: bool = True,
-            on_lost_reply: Callable[[Unanswered], None] = lambda _: None) -> List[Any]:
+            on_lost_reply: Callable[[Unanswered], None] = lambda _: None, asides: Sequence[Aside] = ()) -> List[Any]:
         """Run commands as Node.run does, and note whether the node answers.
 
         A configured address may be a load balancer. So if its connection breaks or its node is leaving, it gets a
@@ -159,10 +158,11 @@ class Nodes:
         """
         second_chance = not node.endpoint.discovered
         unanswered: Optional[Unanswered] = None
+        asides = [*self._discovery(node), *asides]
         while True:
             start = time.monotonic()
             try:
-                replies = node.run(commands, limit, kept, self._greeting_time(node, limit))
+                replies = node.run(commands, limit, kept, self._greeting_time(node, limit), asides)
             except NODE_FAILURES as e:
                 self._learn(node)
                 if isinstance(e, Unanswered):
@@ -178,6 +178,14 @@ class Nodes:
             else:
                 self._answered(node)
                 return replies
+
+    def _discovery(self, node: Node) -> List[Aside]:
+        """From time to time, return a HELLO that asks a node for the others."""
+        now = time.monotonic()
+        if not self._discover or self._list_at > now:
+            return []
+        self._list_at = now + _LIST_AGAIN
+        return [Aside(("HELLO",), node.endpoint.note_hello)]
 
     def _greeting_time(self, node: Node, limit: float) -> Optional[float]:
         """Return a short timeout for connecting if there is another node to try, and the user has set none."""
@@ -245,20 +253,11 @@ class Nodes:
                 node.close()
 
     def _answered(self, node: Node) -> None:
-        """Note that a node works. From time to time, ask it for the others."""
+        """Note that a node works."""
         self._learn(node)
-        now = time.monotonic()
         with self._lock:
             node.failures, node.avoided = 0, False
             self._needs_list = False
-            if not self._discover or self._list_at > now:
-                return
-            self._list_at = now + _LIST_AGAIN
-        try:
-            node.endpoint.note_hello(node.run([("HELLO",)], _LIST_TIME, None, _LIST_TIME)[0])
-        except DisqoError:
-            return  # it is asked again later
-        self._learn(node)
 
     def _learn(self, source: Node) -> None:
         """Replace the discovered nodes with those that a node has just named."""

@@ -6,7 +6,8 @@ import time
 from typing import Callable, Dict
 
 from . import celery_process
-from .acks import Acks
+from .acks import Acks, Success
+from .client import Client
 from .leases import Leases
 from .threads import Threads
 
@@ -23,11 +24,16 @@ class _Sent(threading.Event):
 
 
 class Reports:
-    """Sends reports from other threads. The channel stops fetching while too many are pending."""
+    """Sends reports from other threads. The channel stops fetching while too many are pending.
 
-    def __init__(self, leases: Leases, on_sent: Callable[[], None]) -> None:
+    offer returns True if it has taken over the sending of a success.
+    """
+
+    def __init__(self, client: Client, leases: Leases, on_sent: Callable[[], None],
+                 offer: Callable[[Acks, Success], bool]) -> None:
+        self._offer = offer
         self._threads = Threads()
-        self._acks = Acks(leases, self._threads)
+        self._acks = Acks(client, leases, self._threads)
         self._on_sent = on_sent
         self._pending: Dict[str, _Sent] = {}  # by the id:token of the delivery
 
@@ -42,7 +48,9 @@ class Reports:
         """Report a success together with others. A worker goes on at once if its tasks run in other processes."""
         seconds = 0 if celery_process.has_process_pool() else self._patience()
         sent = self._pending[tag] = _Sent()
-        self._acks.send(delivery, functools.partial(self._end, tag, sent))
+        success = Success(delivery, functools.partial(self._end, tag, sent))
+        if not self._offer(self._acks, success):
+            self._acks.send(success)
         if seconds:
             sent.wait(seconds)
 

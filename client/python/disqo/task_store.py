@@ -80,6 +80,8 @@ class BrokerStore:
         return bool(self._client.settings(queue).get("keep"))
 
     def schedule(self, name: str, when: str, queue: str, body: bytes, options: Options) -> None:
+        if options.get("delay"):
+            self._client.settings(queue)  # a schedule keeps its TTL, so that must not come from old settings
         words = self._client._job_options(queue, **options)
         self._client.execute("SCHEDULE", name, when, queue, body, _COPY_TIME_MS, *words)
 

@@ -7,6 +7,7 @@ from typing import Iterator, List
 import pytest
 
 from broker import Broker, join
+from wire import Wire
 
 
 @pytest.fixture
@@ -30,6 +31,12 @@ def cluster(tmp_path: Path) -> Iterator[List[Broker]]:
     finally:
         for n in nodes:
             n.stop()
+
+
+@pytest.fixture
+def wire(monkeypatch: pytest.MonkeyPatch) -> Wire:
+    """The writes of all clients of the package in this process."""
+    return Wire(monkeypatch)
 
 
 @pytest.fixture

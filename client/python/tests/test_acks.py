@@ -2,43 +2,36 @@
 
 import threading
 from contextvars import ContextVar
-from typing import Any, List
+from typing import List
 
 import pytest
 from broker import Broker, until
 from test_worker import working
+from wire import Wire
 
 import disqo
-from disqo.acks import Acks
+from disqo.acks import Acks, Success
 from disqo.leases import Leases
-from disqo.threads import Threads
+from disqo.threads import Threads, Work
 
 
 @pytest.mark.parametrize("malformed", [[], ["no id"]])
-def test_acks_share_a_command_and_a_refusal_fails_no_other(
-        broker: Broker, monkeypatch: pytest.MonkeyPatch, malformed: List[str]) -> None:
-    sending, go = threading.Event(), threading.Event()
-    sizes: List[int] = []
+def test_acks_share_a_command_and_a_refusal_fails_no_other(broker: Broker, wire: Wire, malformed: List[str]) -> None:
+    go = threading.Event()
     ended: List[None] = []
 
-    def slow_tell(command: str, jobs: List[str], *words: str) -> Any:
-        sizes.append(len(jobs) + len(words))
-        sending.set()
-        go.wait(90)
-        return tell(command, jobs, *words)
+    class LateThreads(Threads):
+        def run(self, work: Work) -> None:
+            super().run(lambda: go.wait(90) and work())
 
     with disqo.Client(broker.address) as client:
-        first, *others = client.add_many("q", "abcde")
-        tell = client.tell
-        monkeypatch.setattr(client, "tell", slow_tell)
-        acks = Acks(Leases(client), Threads())
-        acks.send(first, lambda: ended.append(None))
-        assert sending.wait(90)
-        for job in malformed + others:
-            acks.send(job, lambda: ended.append(None))
+        jobs = client.add_many("q", "abcde")
+        acks = Acks(client, Leases(client), LateThreads())
+        for job in malformed + jobs:
+            acks.send(Success(job, lambda: ended.append(None)))
         go.set()
         until(lambda: len(ended) == 5 + len(malformed), "all reports are over")
-    assert (sizes[:2], broker.jobs()) == ([1, 4 + len(malformed)], 0)
+    assert (wire.having("ACKJOB")[0], broker.jobs()) == ([["ACKJOB", *malformed, *jobs]], 0)
 
 
 @pytest.mark.parametrize("reuse", [False, True])

@@ -42,7 +42,8 @@ def test_bad_results_are_reported(broker: Broker, caplog: pytest.LogCaptureFixtu
 
 def test_refused_results_are_reported(
         broker: Broker, monkeypatch: pytest.MonkeyPatch, caplog: pytest.LogCaptureFixture) -> None:
-    with intercepted(monkeypatch, {"RESULT": ["BADID Invalid Job ID format.", "OOM no room", "TRYAGAIN later"]}):
+    refusals = ["BADID Invalid Job ID format."] * 2 + ["OOM no room"] * 2  # with a fetch, and then alone
+    with intercepted(monkeypatch, {"RESULT": [*refusals, "TRYAGAIN later"]}):
         assert outcomes(broker, "a", "b", "c") == [Outcome("done"), Outcome("done"), Outcome("done", b"c")]
     assert "version 0.2" in caplog.text and "no room" in caplog.text
 

@@ -82,7 +82,7 @@ def test_a_job_fails_at_its_time_limit_while_its_handler_hangs(broker: Broker, l
     with working(client, "q", handle, time_limit=0.2, done=lambda job, seconds, error: errors.append(error)) as worker:
         until(lambda: broker.show(id)[b"reason"] == REASON, "the job has failed")
         until(lambda: not worker._leases._leases, "the lease is no longer renewed")
-        assert not worker._may_fetch()
+        assert worker._roster._free() == 0
         release.set()
         until(lambda: errors, "the handler has ended")
     if looks:

@@ -1,0 +1,96 @@
+"""A job as its handler sees it."""
+
+import threading
+from dataclasses import dataclass, field
+from typing import Any, List, Optional
+
+from .client import Client, Text
+from .errors import InvalidType
+from .failures import show
+from .handlers import Cancellation
+from .leases import Leases
+from .progress import encode
+from .replies import fields
+
+
+@dataclass(eq=False)
+class Job:
+    """A job that a worker has got."""
+
+    id: str
+    queue: str
+    body: bytes
+    tries: int
+    """Earlier deliveries that failed or ran out. The loss of a node is no such failure."""
+    token: int
+    """Grows with each delivery, so that a database can refuse what a late worker writes."""
+    cancelled: threading.Event = field(default_factory=Cancellation)
+    """Is set when the job was cancelled, another worker may have it, or its time_limit or the time to stop is over.
+
+    A handler that has seen it set counts as interrupted, even if it returns: its job goes back to the queue.
+    The worker's ack_on_return changes that.
+    """
+    kicks: int = 0
+    """How often the job has come back from being dead. A broker of version 0.3 does not say."""
+    _expired_leases: int = field(default=0, init=False, repr=False)
+    _crashes: int = field(default=0, init=False, repr=False)
+    _next_body: Optional[Text] = field(default=None, init=False, repr=False)
+    _result: object = field(default=None, init=False, repr=False)
+    _client: Optional[Client] = field(default=None, init=False, repr=False)
+    _leases: Optional[Leases] = field(default=None, init=False, repr=False)
+
+    def progress(self, text: Text) -> None:
+        """Say how far the job is, for Client.progress and the dashboard, which shows "42%" as a bar.
+
+        It does not wait for the broker, which gets the latest text within about a second. A text is cut to 512 bytes.
+        """
+        encoded = encode(text)
+        if self._leases:
+            self._leases.set_progress(self.delivery, encoded)
+
+    def group(self) -> Optional[str]:
+        """Return the key of the job's group, or None. It asks the broker, so call it while the handler runs."""
+        shown = self._client._show_copy(self.id) if self._client else None
+        return shown["group"].decode(errors="surrogateescape") if shown and "group" in shown else None
+
+    def set_result(self, result: object) -> None:
+        """Set what Client.wait returns if the handler raises no error. What the handler returns is not sent.
+
+        bytes and str are sent as they are, None is no result, and other values are sent as JSON. The work is
+        done even if the result cannot be encoded, has more than 1 MiB, or the broker refuses it. So the worker
+        then logs an error, and acknowledges the job without a result.
+        """
+        self._result = result
+
+    def set_body(self, body: Text) -> None:
+        """Set the body with which the job comes again after an error or Postpone, for example to save its progress."""
+        if not isinstance(body, (str, bytes)):
+            raise InvalidType(f"a body is str or bytes, not {type(body).__name__}")
+        self._next_body = body.encode() if isinstance(body, str) else body
+
+    @property
+    def delivery(self) -> str:
+        """How commands name this delivery of the job: a late worker changes nothing."""
+        return f"{self.id}:{self.token}"
+
+
+def jobs_of(reply: Any) -> List[Job]:
+    """Return the jobs in a reply of Client.getjob with tries."""
+    jobs = []
+    for queue, id, body, *rest in reply or []:
+        counters = fields(rest)
+        job = Job(id.decode(), queue.decode(errors="surrogateescape"), body, counters["tries"], counters["token"],
+                  kicks=counters.get("kicks", 0))
+        job._expired_leases = max(0, job.tries - counters["nacks"])
+        job._crashes = counters.get("crashes", 0)
+        jobs.append(job)
+    return jobs
+
+
+def is_suspect(client: Client, job: Job) -> bool:
+    """Whether a job must run alone: it has lost its worker twice, or once and the next time may be its last."""
+    losses = job._expired_leases + job._crashes
+    if losses != 1 or job._crashes:
+        return losses > 0
+    shown = show(client, job.delivery)
+    return shown is None or 0 < int(shown["max-tries"]) <= job.tries + 1

@@ -1,0 +1,152 @@
+"""The jobs that a worker has, and the rules for when it may fetch or start another."""
+
+import math
+import threading
+import time
+from dataclasses import dataclass
+from typing import Callable, Dict, Optional
+
+from .handlers import Cancellation
+from .job import Job
+from .leases import repeats
+
+_POLL_TIME = 0.1  # seconds. Nothing signals a stop, or that a report has become slow.
+_TURN_TIME = 0.1  # seconds for which a fetched job waits for a handler, before it goes back
+_ISOLATION_TIME = 600.0  # how long a suspect waits for the other jobs, and they for it. Some jobs never end.
+_SLOW_REPORTS_MAX = 256  # each has a thread
+
+
+@dataclass(eq=False)
+class Entry:
+    """How far a worker has got with a job."""
+
+    cancellation: Cancellation
+    waiting: bool = True  # for its turn
+    handling: bool = True  # its handler has not ended
+    succeeded: bool = False
+    busy_until: float = math.inf  # time.monotonic() when it stops occupying a handler
+    replaced: bool = False  # its report is being repeated, and the job that came with the refusal has its handler
+    overrun: Optional[TimeoutError] = None  # is set at the time limit, whose thread then reports the failure
+
+    @property
+    def is_cancelled(self) -> bool:
+        """Whether the job is cancelled. Unlike the handler's own check, this does not count as having seen it."""
+        return threading.Event.is_set(self.cancellation)
+
+
+Entries = Dict[Job, Entry]
+
+
+class Roster:
+    """Shares out the handlers of a worker.
+
+    A handler is free, or belongs to a job, or to the one GETJOB that may block. A finished job keeps its handler while
+    its report is on its way, so the fetch that goes with the report needs no other.
+
+    isolates says whether suspects run alone now, and is_open whether the worker takes jobs.
+    """
+
+    def __init__(self, handlers: int, isolates: Callable[[], bool], is_open: Callable[[], bool]) -> None:
+        self.changed = threading.Condition()  # guards all fields. The private methods need it held.
+        self.entries: Entries = {}
+        self._handlers = handlers
+        self._isolates = isolates
+        self._is_open = is_open
+        self._reserved = 0  # handlers for the GETJOB that may block
+        self._fetches = 0  # that are under way with reports
+        self._waiters = 0  # threads of jobs that wait for their turn
+        self._suspect: Optional[Entry] = None
+        self._alone_until = 0.0  # time.monotonic() until which no other job starts beside the suspect
+
+    def reserve(self) -> int:
+        """Wait for free handlers, and keep them for a GETJOB until admit(). Return their number, or 0 at a stop."""
+        with self.changed:
+            while self._is_open():
+                free = self._free()
+                if free > 0 and not self._is_isolating():
+                    self._reserved = free
+                    return free
+                self.changed.wait(_POLL_TIME)
+        return 0
+
+    def begin_fetch(self) -> bool:
+        """Return whether a fetch may go with a report now. If so, it is under way until admit()."""
+        with self.changed:
+            has_too_many = len(self.entries) >= self._handlers + _SLOW_REPORTS_MAX
+            if has_too_many or not self._is_open() or self._is_isolating():
+                return False
+            self._fetches += 1
+            return True
+
+    def admit(self, entries: Entries, suspect: Optional[Job], reserved: bool) -> None:
+        """End a fetch, and note its jobs. reserved says that it began with reserve()."""
+        with self.changed:
+            if reserved:
+                self._reserved = 0
+            else:
+                self._fetches -= 1
+            self.entries.update(entries)
+            if suspect and not self._is_isolating():
+                self._suspect = entries[suspect]
+                self._alone_until = math.inf
+            if self._waiters:
+                self.changed.notify_all()
+
+    def await_turn(self, job: Job, entry: Entry) -> bool:
+        """Wait until a job may start, which is nearly always at once. Return False if it must go back instead."""
+        with self.changed:
+            is_suspect = entry is self._suspect
+            deadline = time.monotonic() + (_ISOLATION_TIME if is_suspect else _TURN_TIME)
+            while True:
+                starts = self._turn(job, entry, time.monotonic() > deadline)
+                if starts is not None:
+                    break
+                self._waiters += 1
+                self.changed.wait(_POLL_TIME)
+                self._waiters -= 1
+            entry.waiting = False
+            entry.handling = starts
+            if entry is self._suspect:
+                self._alone_until = time.monotonic() + _ISOLATION_TIME
+            return starts
+
+    def _turn(self, job: Job, entry: Entry, is_overdue: bool) -> Optional[bool]:
+        """Return whether a job starts or goes back, or None if it waits. An at-most-once job cannot go back."""
+        is_suspect = entry is self._suspect
+        is_wanted = self._is_open() and not entry.is_cancelled and (is_suspect or not self._is_isolating())
+        if not is_wanted and repeats(job.id):
+            return False
+        if is_wanted and is_suspect and not is_overdue and self._isolates() and not self._is_alone(entry):
+            return None
+        if entry.is_cancelled or self._has_room():
+            return True
+        return False if is_overdue and repeats(job.id) else None
+
+    def remove(self, job: Job) -> None:
+        """Forget a job that has been reported."""
+        with self.changed:
+            if self.entries.pop(job, None) is self._suspect:
+                self._suspect = None
+            if self._waiters or not self.entries or self._free() > 0:
+                self.changed.notify_all()
+
+    def _free(self) -> int:
+        """Return how many handlers have neither a job nor a GETJOB."""
+        now = time.monotonic()
+        slow_reports = sum(entry.replaced or entry.busy_until < now for entry in self.entries.values())
+        return self._handlers - self._reserved - len(self.entries) + min(slow_reports, _SLOW_REPORTS_MAX)
+
+    def _has_room(self) -> bool:
+        """Whether one of the waiting jobs can have a handler."""
+        if len(self.entries) + self._reserved <= self._handlers:
+            return True
+        return self._free() + sum(entry.waiting for entry in self.entries.values()) > 0
+
+    def _is_isolating(self) -> bool:
+        suspect = self._suspect
+        return bool(suspect and time.monotonic() < min(self._alone_until, suspect.busy_until) and self._isolates())
+
+    def _is_alone(self, suspect: Entry) -> bool:
+        now = time.monotonic()
+        others = (entry for entry in self.entries.values() if entry is not suspect)
+        return not self._reserved and not self._fetches and all(entry.busy_until < now for entry in others)
