@@ -15,8 +15,8 @@ final class Node
     /** PHP has no special error for a timeout in connecting, so a failure after this share of the limit is one. */
     private const TIMEOUT_SHARE = 0.9;
 
-    /** A batch needs no PING until its connection has been silent for so many seconds, so that adds do not wait. */
-    private const BATCH_SILENCE_MAX = 30.0;
+    /** For so many seconds after a reply, ADDJOB needs no PING to see that the node is not frozen. */
+    private const JUST_ANSWERED = 0.05;
 
     /** The node that must answer at a discovered address; null at a configured one. */
     public ?string $expectedId = null;
@@ -111,16 +111,12 @@ final class Node
         $this->aside = null;
     }
 
-    /**
-     * Makes sure that this process has a connection, and returns whether it is new. A step may take $limit seconds.
-     *
-     * @param float $silence seconds without a reply after which the connection must answer a PING: see dropIfDead()
-     */
-    public function connect(float $limit, float $silence = self::BATCH_SILENCE_MAX): bool
+    /** Makes sure that this process has a connection, and returns whether it is new. A step may take $limit seconds. */
+    public function connect(float $limit): bool
     {
         $this->leaveInherited();
         $this->timedOut = $this->broke = $this->leaving = false;
-        if ($this->connection !== null && $this->connection->idleTime() > $silence) {
+        if ($this->connection !== null && $this->connection->idleTime() > Connection::SILENCE_MAX) {
             $this->dropIfDead(min($limit, $this->connectTimeout));
         }
         if ($this->connection !== null) {
@@ -147,7 +143,6 @@ final class Node
      */
     public function call(array $words, float $limit): mixed
     {
-        $this->connect($this->connectTimeout, Connection::SILENCE_MAX);
         try {
             return $this->ask($words, $limit);
         } catch (Refused $e) { // version 0.4 does not know LOCAL, and covers one node without it
@@ -205,7 +200,7 @@ final class Node
     }
 
     /**
-     * Runs several commands in one batch, and returns their replies. If the connection was closed before they were
+     * Runs several commands in one batch, and returns their replies. If the connection was lost before they were
      * sent, the error is Unreachable, not Unanswered.
      *
      * @param list<list<string|int>> $commands
@@ -286,11 +281,11 @@ final class Node
         return $this->riders->receive($connection, $riders, $limit);
     }
 
-    /** Throws if the connection was closed since the last command. It asks the node only if something has arrived. */
+    /** Throws if the connection has broken, or the node has frozen, since the last command. */
     private function probe(): void
     {
         $this->connect($this->connectTimeout);
-        if ($this->connection->isQuiet()) {
+        if ($this->connection->idleTime() < self::JUST_ANSWERED && $this->connection->isQuiet()) {
             return;
         }
         try {
@@ -316,7 +311,7 @@ final class Node
     /** Names the connection, unless it has a name. Each reply may take $limit seconds. */
     private function name(float $limit): void
     {
-        $this->connect(min($limit, $this->connectTimeout), Connection::SILENCE_MAX);
+        $this->connect($this->connectTimeout);
         if ($this->connection->named) {
             return;
         }

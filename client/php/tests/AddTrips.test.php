@@ -18,11 +18,11 @@ $app = require __DIR__ . '/laravel.php';
 $connect = fn (string ...$addresses): Client =>
     new Client($addresses, connectTimeout: 60, log: new NullLogger(), discover: false);
 
-// Lets time pass for the first node, its connection, and the settings of the queues.
+// Lets time pass for the first node and the settings of the queues. The connection stays fresh, so it needs no PING.
 $age = function (Client $client, int $seconds): void {
     $node = (fn () => $this->nodes->inOrder()[0])->call($client);
     $node->listAt -= $seconds;
-    (fn () => $this->repliedAt -= $seconds)->call((fn () => $this->connection)->call($node));
+    (fn () => $this->repliedAt += 3600)->call((fn () => $this->connection)->call($node));
     (function () use ($seconds): void {
         foreach (array_keys($this->known) as $queue) {
             $this->known[$queue]['fresh'] -= $seconds;
@@ -31,8 +31,9 @@ $age = function (Client $client, int $seconds): void {
     })->call((fn () => $this->queueSettings)->call($client));
 };
 
-// On a machine that stalls, these reads may join any write.
-$withoutRiders = fn (array $writes): array => preg_replace('/^(QGET |HELLO )+(?!CLIENT)/', '', $writes);
+// On a machine that stalls, these reads may join any write, and a PING may come first.
+$withoutRiders = fn (array $writes): array =>
+    array_values(array_diff(preg_replace('/^(QGET |HELLO )+(?!CLIENT)/', '', $writes), ['PING']));
 $ttlInMinutes = fn (Broker $broker, string $id): int => (int) round($broker->show($id, 'ttl') / 60);
 
 return [
@@ -44,6 +45,18 @@ return [
         $client->add('q', 'x', unique: 'key');
         Check::same(2, count($client->addMany('q', ['x', 'y'])));
         Check::same(['HELLO CLIENT', 'ADDJOB', 'ADDJOB', 'MULTI ADDJOB ADDJOB EXEC'], $withoutRiders($tap->newWrites()));
+    },
+
+    'after a pause, an add checks its node first' => function () use ($connect): void {
+        [$broker] = Broker::cluster(1);
+        $tap = new Tap($broker->address);
+        $client = $connect($tap->address);
+        $client->add('q', 'x');
+        $node = (fn () => $this->nodes->inOrder()[0])->call($client);
+        (fn () => $this->repliedAt -= 1)->call((fn () => $this->connection)->call($node));
+        $tap->newWrites();
+        $client->add('q', 'x');
+        Check::same(['PING', 'ADDJOB'], preg_replace('/^HELLO /', '', array_slice($tap->newWrites(), -2)));
     },
 
     'a new client reads the settings in its greeting' => function () use ($app, $connect, $withoutRiders, $ttlInMinutes): void {

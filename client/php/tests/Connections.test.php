@@ -22,10 +22,10 @@ use Psr\Log\NullLogger;
 
 $app = require __DIR__ . '/laravel.php';
 
-// Lets time pass for the connection to the first node.
-$idle = function (Client $client, int $seconds): void {
+// Lets a minute pass for the connection to the first node.
+$idle = function (Client $client): void {
     $node = (fn () => $this->nodes->inOrder()[0])->call($client);
-    (fn () => $this->repliedAt -= $seconds)->call((fn () => $this->connection)->call($node));
+    (fn () => $this->repliedAt -= 60)->call((fn () => $this->connection)->call($node));
 };
 $count = fn (Scripted $node, string $pattern): int => count(preg_grep($pattern, $node->commands->lines()));
 
@@ -127,18 +127,21 @@ return [
     },
 
     'a connection that was dropped silently is replaced' => function () use ($idle, $count): void {
-        $cases = [
-            [5, fn (Client $client): int => $client->call(['QLEN', 'q'])],
-            [5, fn (Client $client): int => $client->tell('ACKJOB', 'id')],
-            [31, fn (Client $client): int => (int) $client->add('q', 'x')],
-        ];
-        foreach ($cases as [$seconds, $command]) {
-            $balancer = new Scripted(['/^PING/' => '', '/^(QLEN|ACKJOB)/' => ':1', '/^ADDJOB/' => '+1']);
-            $client = new Client([$balancer->address], log: $log = new Lines());
-            $command($client);
-            $idle($client, $seconds);
-            Check::same([1, 2, []], [$command($client), $count($balancer, '/^HELLO/'), $log->messages]);
-        }
+        $balancer = new Scripted(['/^PING/' => '', '/^QLEN/' => ':1']);
+        $client = new Client([$balancer->address], log: $log = new Lines());
+        $client->call(['QLEN', 'q']);
+        $idle($client);
+        Check::same([1, 2, []], [$client->call(['QLEN', 'q']), $count($balancer, '/^HELLO/'), $log->messages]);
+    },
+
+    'adds in a row need no PING' => function (): void {
+        [$broker] = Broker::cluster(1);
+        $client = new Client([$broker->address]);
+        Check::until('none is sent', function () use ($broker, $client): bool { // a stall of the machine causes one
+            $before = $broker->calls('ping');
+            array_map($client->add(...), ['q', 'q', 'q'], ['a', 'b', 'c']);
+            return $broker->calls('ping') <= $before + 1;
+        });
     },
 
     'no connection is idle while a job runs or is awaited' => function (): void {

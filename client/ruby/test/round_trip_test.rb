@@ -22,9 +22,14 @@ class RoundTripTest < DisqoTest
 
   def test_an_add_takes_one_round_trip
     assert_equal [%w[HELLO ADDJOB]], writes_at(0) { @client.add("q", "") }
-    assert_equal [%w[ADDJOB]], writes_at(2) { @client.add("q", "") }
-    assert_equal [%w[ADDJOB]], writes_at(9) { @client.add("q", "", unique: "key") }
-    assert_equal [%w[HELLO ADDJOB ADDJOB]], writes_at(20) { @client.add_all("q", %w[a b]) }
+    assert_equal [%w[ADDJOB]], writes_at(0.5) { @client.add("q", "") }
+    assert_equal [%w[ADDJOB]], writes_at(4) { @client.add("q", "", unique: "key") }
+    assert_equal [%w[ADDJOB ADDJOB]], writes_at(4.5) { @client.add_all("q", %w[a b]) }
+  end
+
+  def test_after_a_pause_an_add_without_a_key_checks_its_node
+    at(0) { @client.add("q", "") }
+    assert_equal [%w[PING], %w[ADDJOB]], writes_at(2) { @client.add("q", "") }
   end
 
   def test_a_delayed_add_takes_one_round_trip
@@ -60,7 +65,7 @@ class RoundTripTest < DisqoTest
   def test_a_user_without_qget_pays_no_round_trip_for_it
     @errors["QGET"] = "NOPERM not for you"
     ttl_at(0)
-    writes = 10.step(130, 10).flat_map { |seconds| writes_at(seconds) { @client.add("q", "", delay: 1) } }
+    writes = 10.step(130, 10).flat_map { |seconds| adds_at(seconds) { @client.add("q", "", delay: 1) } }
     assert_equal [13, 2], [writes.size, writes.flatten.count("QGET")]
   end
 
@@ -100,12 +105,15 @@ class RoundTripTest < DisqoTest
     @proxy.writes.map { |write| write.map(&:first) }
   end
 
+  # The same without the check of an idle connection.
+  def adds_at(seconds, &block) = writes_at(seconds, &block) - [%w[PING]]
+
   def ttl_at(seconds) = @broker.show(at(seconds) { @client.add("q", "", delay: 1) })["ttl"]
 
   def check_round_trips(&add)
     writes_at(0, &add)
-    assert_equal [%w[ADDJOB]], writes_at(2, &add)
-    assert_equal [%w[QGET ADDJOB]], writes_at(6, &add)
-    17.step(150, 11) { |seconds| assert_equal [%w[HELLO QGET ADDJOB]], writes_at(seconds, &add) }
+    assert_equal [%w[ADDJOB]], writes_at(0.5, &add)
+    assert_equal [%w[QGET ADDJOB]], adds_at(6, &add)
+    17.step(150, 11) { |seconds| assert_equal [%w[HELLO QGET ADDJOB]], adds_at(seconds, &add) }
   end
 end

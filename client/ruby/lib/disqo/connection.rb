@@ -14,7 +14,7 @@ module Disqo
   # and one before that it was not. This works the same with all versions of the redis gem.
   class Connection
     CONNECT_TIMEOUT = 2
-    FRESH = 30 # seconds after its last use in which ADDJOB needs no PING before it
+    FRESH = 1 # seconds after its last use in which a command that cannot be repeated needs no PING before it
     # Since redis 6, some errors of the gem redis-client pass through untranslated.
     BROKEN = [Redis::BaseError, SystemCallError, IOError, SocketError, OpenSSL::SSL::SSLError,
               *(RedisClient::Error if defined?(RedisClient::Error))].freeze
@@ -30,10 +30,6 @@ module Disqo
     attr_reader :pid
 
     attr_reader :node, :limit, :runs # how often run was called
-
-    # Whether the commands add jobs.
-    # @rbs (Array[Array[untyped]]) -> bool
-    def self.adding?(commands) = commands.last.first == "ADDJOB"
 
     # The limit is how many seconds a reply may take.
     def initialize(node, limit)
@@ -64,11 +60,9 @@ module Disqo
     end
 
     # Whether the connection can be used again. With certain, the next command cannot be repeated.
-    def ready?(certain, adding: false)
+    def ready?(certain)
       return false if @closed
-
-      recent = Timing.now - @used < (adding ? FRESH : IDLE)
-      return true if recent && (!certain || @wire.quiet?)
+      return true if Timing.now - @used < (certain ? FRESH : IDLE) && (!certain || @wire.quiet?)
 
       hurried(PING_LIMIT) { exchange([["PING"]]) }
       !@closed

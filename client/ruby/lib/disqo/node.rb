@@ -28,7 +28,7 @@ module Disqo
     #
     # With on, it uses that connection if it is still open. The caller must have kept it in this way.
     def run(commands, limit, certain: false, within: nil, on: nil)
-      connection = on&.ready?(certain) ? on : take(limit, certain, adding: Connection.adding?(commands))
+      connection = on&.ready?(certain) ? on : take(limit, certain)
       begin
         replies = connection.run(commands, within: within)
       rescue Unanswered => e
@@ -59,9 +59,9 @@ module Disqo
     def idle(limit, pid = Process.pid) = (@idle[pid] ||= {})[limit] ||= []
 
     # If the connection that was used last has ended, the older ones are not worth a check, which may take time.
-    def take(limit, certain, adding: false)
+    def take(limit, certain)
       connection = @mutex.synchronize { idle(limit).pop } or return connect(limit)
-      return connection if connection.ready?(certain, adding: adding)
+      return connection if connection.ready?(certain)
 
       @mutex.synchronize { idle(limit).slice!(0..) }.each(&:close)
       connect(limit)

@@ -1,6 +1,5 @@
 # frozen_string_literal: true
 
-require_relative "connection"
 require_relative "errors"
 require_relative "timing"
 
@@ -52,7 +51,7 @@ module Disqo
     #   -> Array[untyped]
     def ask(node, commands, limit, certain: false, tried: [], on: nil, &block)
       started = Timing.now
-      adding = Connection.adding?(commands)
+      adding = commands.last.first == "ADDJOB"
       replies = if adding
                   run_with_errands(node, commands, limit, certain)
                 else
