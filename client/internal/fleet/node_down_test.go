@@ -35,7 +35,17 @@ func TestAnswersWhileNodeIsDown(t *testing.T) {
 	}
 }
 
+// awaitFirstReport waits until a new member has run for long enough to report on its copies. Before that, no node can stand in for it.
+// No command shows the report, so a delayed job measures the node's own time.
+func awaitFirstReport(t *testing.T, n *node) {
+	c := n.Dial(t)
+	id := c.Job("clock", "", "DELAY", "1")
+	c.Await("1", "QLEN clock")
+	c.Expect("1", "ACKJOB "+id)
+}
+
 func checkAnswersWithoutLeader(t *testing.T, nodes []*node, end string) {
+	awaitFirstReport(t, nodes[0])
 	s := newScenario(t, languages, nodes[1:]...)
 	s.step("add", func(_ *testing.T, a *app) {
 		for _, key := range []string{"waits", "ends"} {

@@ -38,7 +38,11 @@ func TestRoundTrips(t *testing.T) {
 		}
 		a.work()
 		a.await("start a")
-		count("a job", 1, func() {
+		perJob := 1
+		if a.driver == "laravel" { // it decides whether to go on only after the report
+			perJob = 2
+		}
+		count("a job", perJob, func() {
 			a.open("a")
 			a.awaitDone(1 + jobs)
 		})
