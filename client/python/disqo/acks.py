@@ -42,13 +42,14 @@ class Acks:
     """Sends the successes of one worker or channel, which limits how many are pending.
 
     A sender takes all successes that are ready. A new one starts if all others are waiting for the broker. So a success
-    does not wait for another's round trip, but those of one moment share a write.
+    does not wait for another's round trip until senders_max are under way, but those of one moment share a write.
     """
 
-    def __init__(self, client: Client, leases: Leases, threads: Threads) -> None:
+    def __init__(self, client: Client, leases: Leases, threads: Threads, senders_max: int = _SENDERS_MAX) -> None:
         self._client = client
         self._leases = leases
         self._threads = threads
+        self._senders_max = senders_max
         self._lock = threading.Lock()
         self._waiting: List[Success] = []
         self._senders = 0
@@ -58,7 +59,7 @@ class Acks:
         """Acknowledge a job in the background as Leases.finish does."""
         with self._lock:
             self._waiting.append(success)
-            if self._collectors or self._senders == _SENDERS_MAX:
+            if self._collectors or self._senders == self._senders_max:
                 return
             self._senders += 1
             self._collectors += 1

@@ -45,9 +45,14 @@ class Admission:
         return count
 
     def may_refill(self) -> bool:
-        """Whether a fetch may go with an acknowledgement. Other programs take jobs only while they drain events."""
-        is_working = self._consumer() and self._fetches() and not celery_process.stopping_for()
-        return bool(is_working and not self._held.is_gated() and self._held.can_consume())
+        """Whether a fetch may go with an acknowledgement. Other programs take jobs only while they drain events.
+
+        A worker with enough prefetched tasks waits for no round trip, and saves CPU time with fewer, larger writes.
+        """
+        consumer = self._consumer()
+        if not consumer or self._held.prefetched() >= _slots(consumer) or self._held.is_gated():
+            return False
+        return self._fetches() and not celery_process.stopping_for() and self._held.can_consume()
 
     def room_now(self) -> int:
         """Return how many jobs may come with an acknowledgement, which waits for nothing."""

@@ -65,14 +65,15 @@ class Held:
         if len(self._reports) >= _REPORTS_MAX:
             return False
         if self.prefetch_count:
-            return self._prefetched() < self.prefetch_count
+            return self.prefetched() < self.prefetch_count
         return not self._jobs_max or len(self._jobs) < self._jobs_max
 
     def can_consume_max_estimate(self) -> Optional[int]:
         """Return how many more jobs the prefetch limit allows, or None if there is none."""
-        return max(0, self.prefetch_count - self._prefetched()) if self.prefetch_count else None
+        return max(0, self.prefetch_count - self.prefetched()) if self.prefetch_count else None
 
-    def _prefetched(self) -> int:
+    def prefetched(self) -> int:
+        """Return how many jobs count for the prefetch limit."""
         return len(self._jobs) - len(self._exempt)
 
     def unfinished(self) -> Set[str]:

@@ -33,7 +33,8 @@ class Reports:
                  offer: Callable[[Acks, Success], bool]) -> None:
         self._offer = offer
         self._threads = Threads()
-        self._acks = Acks(client, leases, self._threads)
+        # A worker's main process is short of CPU time, and prefetched tasks do not wait for acknowledgements.
+        self._acks = Acks(client, leases, self._threads, senders_max=1)
         self._on_sent = on_sent
         self._pending: Dict[str, _Sent] = {}  # by the id:token of the delivery
 
