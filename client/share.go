@@ -34,6 +34,16 @@ type lane struct {
 	underWay int    // writes
 	waking   int    // callers that have their replies, and have not run yet
 	next     *write // nil: no command waits
+	slow     bool   // the last round trip took more than slowTrip
+}
+
+// room returns how many commands a write may have. On a slow network, several small writes keep both sides busy, while a large one lets
+// each side wait for the other.
+func (l *lane) room() int {
+	if l.slow && l.underWay < writesMax {
+		return slowSharedMax
+	}
+	return sharedMax
 }
 
 func (l *lane) isIdle() bool { return l.underWay+l.waking == 0 }
@@ -63,6 +73,8 @@ const (
 	writesMax      = 8                     // of a lane; each needs a connection
 	replyPatience  = 2 * time.Millisecond  // how long a write waits for a place among those
 	sharedMax      = 128                   // commands in one write
+	slowSharedMax  = 8                     // the same in a slow lane that has a place for another write
+	slowTrip       = time.Millisecond      // longer than a write takes on loopback
 	sharedBytesMax = 16 << 10              // a larger body would hold up the others
 	deadlineSlack  = 20 * time.Millisecond // by which a caller outwaits its deadline, to learn whether its command was sent
 )
@@ -169,7 +181,7 @@ func (n *node) join(ctx context.Context, l *lane, cmd *redis.Cmd) *write {
 func (n *node) leaveIfDue(l *lane) {
 	switch w := l.next; {
 	case w == nil:
-	case len(w.commands) >= sharedMax:
+	case len(w.commands) >= l.room():
 		n.leave(l, w)
 		l.next = nil
 	case w.leaving, l.waking > 0:
@@ -199,8 +211,10 @@ func (n *node) leave(l *lane, w *write) {
 		})
 		ctx, cancel := context.WithDeadline(w.ctx, w.deadline)
 		defer cancel()
+		sent := time.Now()
 		w.jobs = n.runLane(ctx, l.key, w.commands)
 		n.update(l, func() {
+			l.slow = time.Since(sent) > slowTrip
 			l.underWay--
 			l.waking += w.callers
 			w.answered = true
