@@ -273,7 +273,8 @@ def test_an_error_after_a_fetch_ends_the_worker(broker: Broker, monkeypatch: pyt
     monkeypatch.setattr("disqo.worker.is_suspect", is_suspect)
     with disqo.Client(broker.address) as client, pytest.raises(LookupError):
         client.add_many("q", "abc")
-        disqo.Worker(client, "q", id, handlers=2).run()
+        begun = threading.Barrier(2)  # a job that has not started at the error would go back
+        disqo.Worker(client, "q", lambda _: begun.wait(90), handlers=2).run()
     assert broker.jobs() == 1
 
 
