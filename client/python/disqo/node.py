@@ -23,7 +23,6 @@ _QUIET_TIME = 1.0  # seconds without a reply, after which a node may be frozen
 KEEPALIVE_TIME = 5.0  # the most seconds between two uses of a connection that a load balancer must not close
 _STALE_TIME = KEEPALIVE_TIME + 1  # seconds without use, after which a load balancer may have dropped it silently
 _STALE_ANSWER_TIME = 1.5  # seconds for the PING on such a connection
-_FRESH_TIME = 30.0  # seconds without use, in which ADDJOB waits for no PING in spite of the limits above
 _IDLE_MIN = 2  # connections that an idle worker keeps: to fetch, and to report
 
 Release = Callable[[], None]
@@ -39,18 +38,6 @@ class Aside(NamedTuple):
     command: Command
     note: Callable[[Any], object]
     """Gets the reply, which may be an error."""
-    limit: Optional[float] = None
-    """How many seconds the reply may take, if that is less than for the other commands."""
-
-
-def _are_adds(commands: Sequence[Command]) -> bool:
-    return bool(commands) and commands[0][0] == "ADDJOB"
-
-
-def _has_key(add: Command) -> bool:
-    """Whether an ADDJOB is safe to repeat."""
-    options = add[4:]
-    return "UNIQUE" in options and "REPLACE" not in options
 
 
 def _process_name() -> str:
@@ -161,11 +148,9 @@ class Node:
         With kept, no other command uses the connection until the function that is put into this
         list is called. With greeting_time, a new connection or a quiet node must first answer within
         so many seconds. If it does not, the commands were not sent, so another node can take them.
-        An add does not wait for that answer unless the node has been quiet for long.
         """
         try:
-            stale_time = _FRESH_TIME if _are_adds(commands) else _STALE_TIME
-            connection = self._idle_connection(limit, stale_time) or self._connect(greeting_time)
+            connection = self._idle_connection(limit) or self._connect(greeting_time)
             return self._run_on(connection, commands, limit, kept, greeting_time, asides)
         except (redis.RedisError, UnicodeError) as e:
             if code(e) == "DENIED":  # the node's reply to any command
@@ -177,14 +162,13 @@ class Node:
         replies: List[Any] = []
         sent = reusable = False
         try:
-            asides = [*self._check_quiet(connection, commands, greeting_time), *asides]
-            self._name_for(connection, commands, limit)
+            self._prepare(connection, commands, limit, greeting_time)
             data = b"".join(connection.pack_commands([*(aside.command for aside in asides), *commands]))
             sent = len(commands) > 1  # a lone command is incomplete if the write fails
             connection.send_packed_command([data], check_health=False)
             sent = True
             for aside in asides:
-                aside.note(self._read_before_command(connection, aside.limit or limit))
+                aside.note(self._read_before_command(connection, limit))
             self._read_all(connection, commands, replies, limit)
             errors = [reply for reply in replies if isinstance(reply, Exception)]
             if errors:
@@ -207,19 +191,11 @@ class Node:
             self._idle.append(connection)
         return replies
 
-    def _check_quiet(self, connection: Any, commands: Sequence[Command], greeting_time: Optional[float]) -> List[Aside]:
-        """Make sure that a quiet node answers. For an add with a key, return a PING that goes with it instead."""
-        quiet_time = time.monotonic() - self._heard
-        if not greeting_time or quiet_time <= _QUIET_TIME:
-            return []
-        if not _are_adds(commands) or quiet_time > _FRESH_TIME:
+    def _prepare(self, connection: Any, commands: Sequence[Command], limit: float,
+                 greeting_time: Optional[float]) -> None:
+        """Make sure that a quiet node answers, and that the connection of a worker has a name."""
+        if greeting_time and time.monotonic() - self._heard > _QUIET_TIME:
             self._ping(connection, greeting_time)
-        elif all(map(_has_key, commands)):
-            return [Aside(("PING",), lambda _: None, greeting_time)]
-        return []
-
-    def _name_for(self, connection: Any, commands: Sequence[Command], limit: float) -> None:
-        """Make sure that the connection of a worker has a name."""
         if commands and commands[0][0] in _WORKER_COMMANDS:
             self._works = True
         if self._works and connection not in self._named:
@@ -285,14 +261,14 @@ class Node:
         except ValueError as e:
             raise redis.InvalidResponse(f"malformed reply: {e}") from e
 
-    def _idle_connection(self, limit: float, stale_time: float) -> Any:
+    def _idle_connection(self, limit: float) -> Any:
         """Return a connection that works, as far as this side can see, or None."""
         while True:
             try:
                 connection = self._idle.pop()
             except IndexError:
                 return None
-            stale = time.monotonic() - connection.disqo_used > stale_time
+            stale = time.monotonic() - connection.disqo_used > _STALE_TIME
             try:
                 if connection.pid == os.getpid() and not connection.can_read(0):
                     if stale:

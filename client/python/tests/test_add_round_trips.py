@@ -12,10 +12,17 @@ import disqo
 import disqo.celery
 
 
+@pytest.fixture(autouse=True)
+def never_quiet(monkeypatch: pytest.MonkeyPatch) -> None:
+    """Keep a stall of the machine from causing a PING."""
+    for name in "_QUIET_TIME", "_STALE_TIME":
+        monkeypatch.setattr(f"disqo.node.{name}", 600)
+
+
 @pytest.fixture
 def seldom(monkeypatch: pytest.MonkeyPatch) -> None:
-    """Let each call find the client as it is ten seconds after the one before."""
-    for name in "settings._FRESH_TIME", "node._QUIET_TIME", "node._STALE_TIME", "nodes._LIST_AGAIN":
+    """Let each call find that the settings and the list of nodes are ten seconds old."""
+    for name in "settings._FRESH_TIME", "nodes._LIST_AGAIN":
         monkeypatch.setattr(f"disqo.{name}", 0)
 
 
@@ -42,9 +49,7 @@ def test_a_rare_add_takes_its_questions_along(cluster: List[Broker], wire: Wire,
         wire.take()
         client.add("other", "x")
         client.add("q", "x", delay=60)
-        client.add("other", "x", unique="key")
-        assert [names(write) for write in wire.writes] == [
-            ["HELLO", "ADDJOB"], ["HELLO", "QGET", "ADDJOB"], ["PING", "HELLO", "ADDJOB"]]
+        assert [names(write) for write in wire.writes] == [["HELLO", "ADDJOB"], ["HELLO", "QGET", "ADDJOB"]]
 
 
 def test_a_task_of_celery(broker: Broker, wire: Wire, seldom: None) -> None:
@@ -72,16 +77,14 @@ def test_a_new_ttl_is_noticed(broker: Broker, seldom: None, monkeypatch: pytest.
         assert ttl() == pytest.approx(5000, abs=100)
 
 
-@pytest.mark.parametrize("key, fresh_time", [("key", 600), (None, 0)])
-def test_a_quiet_frozen_node_fails_no_add_that_has_a_key_or_comes_late(
-        cluster: List[Broker], seldom: None, monkeypatch: pytest.MonkeyPatch, key: str, fresh_time: int) -> None:
-    monkeypatch.setattr("disqo.node._FRESH_TIME", fresh_time)
+def test_a_quiet_frozen_node_fails_no_add(cluster: List[Broker], seldom: None, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr("disqo.node._QUIET_TIME", 0)
     leader = cluster[0].run("INFO", "cluster")["cluster_leader"]
     follower = next(node for node in cluster if node.run("CLUSTER", "MYID").decode() != str(leader))
     with disqo.Client(follower.address) as client:
         client.add("q", "x")
         with follower.frozen():
-            assert client.add("q", "y", unique=key, replicate=1, timeout=600)
+            assert client.add("q", "y", replicate=1, timeout=600)
 
 
 def test_an_add_waits_for_no_other(broker: Broker, wire: Wire) -> None:

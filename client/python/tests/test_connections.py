@@ -88,7 +88,7 @@ def test_add_that_crosses_the_close_goes_to_another_node(broker: Broker, confirm
 
 
 def test_connection_that_a_balancer_has_dropped_gets_no_job(broker: Broker, monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr("disqo.node._FRESH_TIME", 0)
+    monkeypatch.setattr("disqo.node._STALE_TIME", 0)
     monkeypatch.setattr("disqo.node._STALE_ANSWER_TIME", 0.1)
     with Balancer(broker) as balancer, disqo.Client(balancer.address, discover=False) as client:
         client.add("q", "a")
