@@ -1,10 +1,10 @@
 """Measures the Python package, or redis-py with BLMOVE and LREM, and prints the jobs per second.
 
     python3 python_tasks.py tasks|jobs HOST:PORT add|work COUNT
-    python3 python_tasks.py disqo|redis HOST:PORT work COUNT
+    python3 python_tasks.py disqo|redis HOST:PORT work|reuse COUNT
 
 tasks and jobs compare an empty task with a plain job. disqo and redis compare Worker with a Redis list, with bodies of
-512 bytes. Each worker has ten handlers, and otherwise the defaults.
+512 bytes. Each worker has ten handlers, and otherwise the defaults. The mode reuse gives Worker reuse_threads.
 """
 
 import argparse
@@ -94,13 +94,13 @@ def batches(count: int) -> Iterator[List[str]]:
         yield [BODY] * min(BATCH, count - start)
 
 
-def work_on_disqo(address: str, count: int) -> float:
+def work_on_disqo(address: str, count: int, reuse: bool) -> float:
     """Let a Worker run a backlog, and return how many jobs per second."""
     client = disqo.Client(address)
     for bodies in batches(count):
         client.add_many(QUEUE, bodies)
     clock = Clock(count, lambda: worker.stop())
-    worker = disqo.Worker(client, [QUEUE], lambda job: clock.note(), handlers=HANDLERS)
+    worker = disqo.Worker(client, [QUEUE], lambda job: clock.note(), handlers=HANDLERS, reuse_threads=reuse)
     worker.run()
     return clock.rate()
 
@@ -130,21 +130,23 @@ def work_on_redis(address: str, count: int) -> float:
 
 
 def main() -> None:
-    workers = {"disqo": work_on_disqo, "redis": work_on_redis}
+    modes = {"tasks": ["add", "work"], "jobs": ["add", "work"], "disqo": ["work", "reuse"], "redis": ["work", "reuse"]}
     parser = argparse.ArgumentParser(description=__doc__)
-    parser.add_argument("kind", choices=["tasks", "jobs", *workers])
+    parser.add_argument("kind", choices=modes)
     parser.add_argument("address")
-    parser.add_argument("mode", choices=["add", "work"])
+    parser.add_argument("mode")
     parser.add_argument("count", type=int)
     args = parser.parse_args()
     if args.count < 2:
         parser.error("count must be at least 2")
-    if args.kind in workers and args.mode != "work":
-        parser.error(f"{args.kind} has only the mode work")
+    if args.mode not in modes[args.kind]:
+        parser.error(f"the modes of {args.kind} are {' and '.join(modes[args.kind])}")
     signal.signal(signal.SIGALRM, lambda *_: sys.exit(f"not finished within {TIME_LIMIT} s"))
     signal.alarm(TIME_LIMIT)
-    if args.kind in workers:
-        rate = workers[args.kind](args.address, args.count)
+    if args.kind == "disqo":
+        rate = work_on_disqo(args.address, args.count, reuse=args.mode == "reuse")
+    elif args.kind == "redis":
+        rate = work_on_redis(args.address, args.count)
     else:
         run = Run(args.kind, args.address, args.count)
         rate = run.add() if args.mode == "add" else run.work()
