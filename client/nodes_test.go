@@ -14,11 +14,13 @@ func TestNodeIsAskedForOthersEveryTenSeconds(t *testing.T) {
 		var l nodes
 		var n node
 		require.True(t, l.answered(&n))
+		l.listed(&n)
 		time.Sleep(10*time.Second - time.Millisecond)
 		require.False(t, l.answered(&n))
 		time.Sleep(time.Millisecond)
 		require.True(t, l.answered(&n))
-		require.False(t, l.answered(&n))
+		time.Sleep(time.Minute)
+		require.False(t, l.answered(&n), "it is still being asked")
 	})
 }
 

@@ -39,7 +39,8 @@ func TestRoundTrips(t *testing.T) {
 		a.work()
 		a.await("start a")
 		perJob := 1
-		if a.driver == "laravel" { // it decides whether to go on only after the report
+		// Laravel decides whether to go on only after the report. Celery prefetches, so its tasks wait for neither command.
+		if a.driver == "laravel" || a.driver == "celery" {
 			perJob = 2
 		}
 		count("a job", perJob, func() {
