@@ -1,7 +1,6 @@
 """Acknowledges jobs together, and fetches the next jobs of their handlers in the same write."""
 
 import functools
-import math
 import threading
 import time
 from typing import Any, Callable, List, NamedTuple, Optional, Sequence, Tuple
@@ -21,9 +20,9 @@ class Refill(NamedTuple):
 
     plan: Callable[[int], Optional[Fetch]]
     """Returns the fetch for so many handlers, or None if the worker may not fetch now."""
-    until: float = math.inf
+    until: float
     """The time.monotonic() after which the handler no longer waits for the report."""
-    on_refusal: Optional[Work] = None
+    on_refusal: Work
     """Is called if the report must be repeated, although jobs have come with it."""
 
 
@@ -64,10 +63,6 @@ class Acks:
             self._senders += 1
             self._collectors += 1
         self._start(self._send_all)
-
-    def send_here(self, success: Success) -> None:
-        """Make the first attempt in this thread, and start the jobs that come with it here too."""
-        self._settle([success], *self._exchange([success]))
 
     def _start(self, work: Work) -> None:
         try:
@@ -116,9 +111,8 @@ class Acks:
             rows = []
         accepted = _accepted(batch, replies)
         for success, is_accepted in zip(batch, accepted):
-            on_refusal = success.refill.on_refusal if success.refill else None
-            if rows and on_refusal and not is_accepted:
-                on_refusal()
+            if rows and success.refill and not is_accepted:
+                success.refill.on_refusal()
         return accepted, fetch.receive(rows) if fetch else None
 
     def _send_alone(self, success: Success) -> None:

@@ -14,7 +14,7 @@ import socket
 import time
 import weakref
 from fnmatch import fnmatchcase
-from typing import Any, Dict, Iterator, List, Optional, Sequence, Tuple, Union
+from typing import Any, Dict, Iterator, List, Optional, Sequence, Union
 from urllib.parse import urlsplit
 from uuid import uuid4
 
@@ -25,8 +25,7 @@ from kombu.utils.json import dumps
 from . import kombu_plugin  # noqa: F401  an import of this module is enough to know disqo://
 from . import (
     celery_attempts, celery_calls, celery_carrier, celery_chords, celery_followups, celery_keys, celery_process,
-    celery_refill, celery_retries, celery_tasks, celery_version, celery_worker)
-from .acks import Acks, Success
+    celery_retries, celery_tasks, celery_version, celery_worker)
 from .celery_admission import Admission
 from .celery_outbox import Step
 from .celery_rates import Rates
@@ -369,47 +368,28 @@ class Channel(Routing, virtual.Channel):  # type: ignore[misc]
     def _job_queues(self) -> List[str]:
         return [queue for queue in dict.fromkeys(list(self._active_queues)) if queue not in self._subscriptions]
 
-    def _job_queue_names(self) -> List[str]:
-        """Return the names that those queues have at the broker."""
-        return [self._prefix + queue for queue in self._job_queues()]
-
     def _ask(self) -> None:
         """Ask for jobs, if the channel may have more and waits for none."""
-        is_busy = self._fetcher and self._fetcher.busy
-        count = self.qos.batch() if not is_busy and self._job_queues() else 0
-        if not count:
+        if (self._fetcher and self._fetcher.busy) or not self._job_queues() or not self.qos.can_consume():
             return
         if self._fetcher is None:
             self._fetcher = Fetcher(self._inbox, weakly(self._fetch), weakly(self._bind_job_queues))
             weakref.finalize(self, self._fetcher.stop).atexit = False
-        self._fetcher.ask(count)
-
-    def _offer(self, acks: Acks, success: Success) -> bool:
-        """Return whether a success goes with the channel's next fetch."""
-        return celery_refill.offer(self, acks, success)
+        self._fetcher.ask(self.qos.batch())
 
     def _bind_job_queues(self) -> None:
         self._bind_again(self._job_queues())
 
     def _fetch(self, count: int) -> None:
         """Get jobs, and pass them to the thread of kombu."""
-        count = min(count, self.qos.batch())  # jobs may have come with an acknowledgement since the request
-        names, count = self._next_fetch(count and Admission(self).room(count))
-        if count:
-            reply = self._client.getjob(
-                names, count, self._fetch_time, self.held, tries=True, kicks=True, crashes=self.held)
-            self._receive(reply, names)
-
-    def _next_fetch(self, room: int) -> Tuple[List[str], int]:
-        """Return the queues of the next GETJOB in their order, and its COUNT, which is 0 if none is due."""
-        names = [self._prefix + queue for queue in self._turns.order(self._job_queues())] if room else []
-        if not names:
-            return [], 0
-        return names, room if self._turns.allow_batch() else 1
-
-    def _receive(self, reply: Any, names: List[str]) -> None:
-        """Pass the jobs in a reply to GETJOB to the thread of kombu. With a suspect, wait until that has ended."""
-        admission = Admission(self)
+        admission = Admission(self, self._fetches)
+        count = admission.room([self._prefix + queue for queue in self._job_queues()], count)
+        names = [self._prefix + queue for queue in self._turns.order(self._job_queues())]
+        if not names or not count:
+            return
+        count = count if self._turns.allow_batch() else 1
+        reply = self._client.getjob(
+            names, count, self._fetch_time, self.held, tries=True, kicks=True, crashes=self.held)
         jobs = [job for job in jobs_of(reply)
                 if not self.qos.adopt(job.delivery) and not self.qos.has_ended(job.delivery)]
         suspect = admission.first_suspect(jobs)
@@ -426,6 +406,10 @@ class Channel(Routing, virtual.Channel):  # type: ignore[misc]
                 admission.run_alone(job.delivery, functools.partial(self._pass, queue, job.delivery, message))
             else:
                 self._pass(queue, job.delivery, message)
+
+    def _fetches(self) -> bool:
+        """Whether the channel still wants jobs."""
+        return bool(self._fetcher and not self._fetcher.closed and self._job_queues())
 
     def _pass(self, queue: str, tag: str, message: Dict[str, Any]) -> None:
         if queue in self._active_queues:

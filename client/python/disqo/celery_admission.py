@@ -1,7 +1,7 @@
 """Decides when a worker of Celery may take tasks, so that one that kills the worker takes no others with it.
 
 The broker counts a try for each job of a lost worker. So a worker does not prefetch where tries can end a job, and it
-runs a suspect alone: a task that may have killed a worker before. Only the thread that fetches waits here.
+runs a suspect alone: a task that may have killed a worker before. All of this runs in the thread that fetches.
 """
 
 import functools
@@ -10,7 +10,6 @@ from typing import Any, Callable, Optional, Sequence, Set
 
 from . import celery_calls, celery_process, celery_tasks
 from .client import Client
-from .consume import Fetcher
 from .held import Held
 from .job import Job, is_suspect
 from .message import decode
@@ -23,44 +22,26 @@ _POLL_TIME = 0.05  # seconds. Nothing signals the end of a task that was acknowl
 class Admission:
     """Limits the channel from which a worker gets its tasks. It has no effect on other channels."""
 
-    def __init__(self, channel: Any) -> None:
+    def __init__(self, channel: Any, fetches: Callable[[], bool]) -> None:
         self._channel = channel
         self._client: Client = channel._client
         self._held: Held = channel.qos
-        self._fetcher: Fetcher = channel._fetcher
+        self._fetches = fetches  # waits end when it returns False
 
-    def room(self, count: int) -> int:
-        """Wait until the worker may fetch, and return how many jobs, up to count.
-
-        It is 0 if the channel has closed, or an acknowledgement takes the fetch along.
-        """
-        if self.may_prefetch(self._channel._job_queue_names()):
+    def room(self, queues: Sequence[str], count: int) -> int:
+        """Wait until the worker may fetch, and return how many jobs, up to count. It is 0 if the channel has closed."""
+        consumer = self._consumer()
+        if self.may_prefetch(queues):
             return count
-        with self._fetcher.waiting():
-            is_open = self._wait(lambda: self._fetcher.has_errand or self._free() > 0)
-        if not is_open or self._fetcher.has_errand:
+
+        def free() -> int:
+            return _slots(consumer) - len(self._busy())
+
+        if not self._wait(lambda: free() > 0 and not celery_process.stopping_for()):
             return 0
-        count = min(count, self._free())
+        count = max(0, min(count, free()))
         self._held.await_quick_reports()  # the next task could kill the worker, and cost finished ones a try
         return count
-
-    def may_refill(self) -> bool:
-        """Whether a fetch may go with an acknowledgement. Other programs take jobs only while they drain events.
-
-        A worker with enough prefetched tasks waits for no round trip, and saves CPU time with fewer, larger writes.
-        """
-        consumer = self._consumer()
-        if not consumer or self._held.prefetched() >= _slots(consumer) or self._held.is_gated():
-            return False
-        return self._fetches() and not celery_process.stopping_for() and self._held.can_consume()
-
-    def room_now(self) -> int:
-        """Return how many jobs may come with an acknowledgement, which waits for nothing."""
-        count = self._held.batch() if self.may_refill() else 0
-        if not count or self.may_prefetch(self._channel._job_queue_names()):
-            return count
-        is_only_report = self._held.pending_reports() == 1  # as in room(), the others must arrive first
-        return min(count, self._free()) if is_only_report else 0
 
     def may_prefetch(self, queues: Sequence[str]) -> bool:
         """Whether tasks may wait in the worker: no queue ends a job because its worker was lost."""
@@ -98,16 +79,6 @@ class Admission:
         consumer = celery_process.consumer()
         tasks = consumer.task_consumer if consumer else None
         return consumer if tasks and tasks.channel is self._channel else None
-
-    def _fetches(self) -> bool:
-        """Whether the channel still wants jobs."""
-        return bool(not self._fetcher.closed and self._channel._job_queues())
-
-    def _free(self) -> int:
-        """Return how many more tasks the pool can start now."""
-        if celery_process.stopping_for():
-            return 0
-        return max(0, _slots(celery_process.consumer()) - len(self._busy()))
 
     def _busy(self) -> Set[str]:
         """Return the tags of the tasks that occupy the pool or wait for it."""

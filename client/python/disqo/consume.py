@@ -5,8 +5,7 @@ import queue
 import threading
 import time
 import weakref
-from contextlib import contextmanager
-from typing import Any, Callable, Iterator, Optional
+from typing import Any, Callable, Optional
 
 import redis
 
@@ -15,7 +14,6 @@ from .errors import DisqoError, temporary
 from .inbox import Inbox
 from .node import ANSWER_TIME, KEEPALIVE_TIME
 from .pauses import pauses
-from .threads import Work
 
 _POLL_TIME = 1.0  # seconds after which a subscription sees that it was closed
 _BIND_AGAIN = 30.0
@@ -39,15 +37,10 @@ class Fetcher:
     So a channel takes jobs only while its program drains events, and when its prefetch limit allows.
     fetch gets up to so many jobs, and puts them into the inbox. bind stores the bindings of the
     channel. It is called from time to time and after an outage, since the broker may have lost them.
-
-    While the thread only waits, it also takes an errand: other work that may fetch.
     """
 
     def __init__(self, inbox: Inbox, fetch: Callable[[int], None], bind: Callable[[], None]) -> None:
-        self._is_asked = False  # a request, or one of its jobs, is on its way
-        self._lock = threading.Lock()  # orders offer() and the end of a wait
-        self._is_waiting = False
-        self._errand: Optional[Work] = None  # until it has run
+        self.busy = False  # a request, or one of its jobs, is on its way
         self._inbox = inbox
         self._fetch = fetch
         self._bind = bind
@@ -61,39 +54,10 @@ class Fetcher:
         """Whether close was called."""
         return self._closed
 
-    @property
-    def has_errand(self) -> bool:
-        """Whether an errand is due or running."""
-        return self._errand is not None
-
-    @property
-    def busy(self) -> bool:
-        """Whether jobs may be on their way."""
-        return self._is_asked or self.has_errand
-
     def ask(self, count: int) -> None:
         """Get up to count jobs."""
-        self._is_asked = True
+        self.busy = True
         self._requests.put(count)
-
-    def offer(self, errand: Work) -> bool:
-        """Return whether the thread takes an errand. If so, it runs that next, even if it is closed meanwhile."""
-        with self._lock:
-            if not self._is_waiting or self.has_errand or self._closed:
-                return False
-            self._errand = errand
-        self._requests.put(0)
-        return True
-
-    @contextmanager
-    def waiting(self) -> Iterator[None]:
-        """Take an errand during a wait of the thread. If fetch then finds has_errand, it must return at once."""
-        self._is_waiting = True
-        try:
-            yield
-        finally:
-            with self._lock:
-                self._is_waiting = False
 
     def stop(self) -> None:
         """Get no more jobs. It takes no lock, so the garbage collector can call it."""
@@ -110,9 +74,7 @@ class Fetcher:
         bind_at = time.monotonic() + _BIND_AGAIN
         count = 0
         while True:
-            with self.waiting():
-                count = count or self._next_request(_BIND_AGAIN)
-            self._run_errand()
+            count = count or self._next_request(_BIND_AGAIN)
             if self._closed:
                 return
             error: Optional[Exception] = None
@@ -133,17 +95,6 @@ class Fetcher:
                 self._inbox.put(functools.partial(self._done, error))
             count = 0
 
-    def _run_errand(self) -> None:
-        if self._errand is None:
-            return
-        try:
-            self._errand()
-        except Exception as e:
-            if not temporary(e):
-                self._inbox.put(functools.partial(self._raise, e))
-        self._errand = None
-        self._inbox.wake()
-
     def _next_request(self, seconds: float) -> int:
         try:
             return self._requests.get(timeout=seconds)
@@ -151,10 +102,7 @@ class Fetcher:
             return 0
 
     def _done(self, error: Optional[Exception]) -> None:
-        self._is_asked = False
-        self._raise(error)
-
-    def _raise(self, error: Optional[Exception]) -> None:
+        self.busy = False
         if error and not self._closed:
             raise error
 

@@ -6,12 +6,10 @@ import os
 import sys
 import threading
 import time
-import weakref
 from dataclasses import dataclass
 from typing import Any, Callable, Dict, Optional, Set, Union
 
 from . import celery_cancel
-from .acks import Acks, Success
 from .client import Client
 from .errors import DisqoError, code
 from .failures import bury, pause
@@ -48,9 +46,7 @@ class Held:
         self.prefetch_count = prefetch_count  # how many jobs the channel may hold; 0: no limit
         self.changed = threading.Event()  # set when a job has left the channel
         self._client: Client = channel.connection.disqo
-        owner = weakref.ref(channel)  # the thread of the leases must keep no dropped channel alive
-        self._reports = Reports(self._client, channel.connection.leases, self._on_change,
-                                lambda acks, success: _offer(owner(), acks, success))
+        self._reports = Reports(self._client, channel.connection.leases, self._on_change)
         self._leases: Leases = channel.connection.leases
         self._inbox: Inbox = channel.connection.inbox
         self._jobs_max = _CONNECTIONS_MAX if channel.held else 0
@@ -65,25 +61,20 @@ class Held:
         if len(self._reports) >= _REPORTS_MAX:
             return False
         if self.prefetch_count:
-            return self.prefetched() < self.prefetch_count
+            return self._prefetched() < self.prefetch_count
         return not self._jobs_max or len(self._jobs) < self._jobs_max
 
     def can_consume_max_estimate(self) -> Optional[int]:
         """Return how many more jobs the prefetch limit allows, or None if there is none."""
-        return max(0, self.prefetch_count - self.prefetched()) if self.prefetch_count else None
+        return max(0, self.prefetch_count - self._prefetched()) if self.prefetch_count else None
 
-    def prefetched(self) -> int:
-        """Return how many jobs count for the prefetch limit."""
+    def _prefetched(self) -> int:
         return len(self._jobs) - len(self._exempt)
 
     def unfinished(self) -> Set[str]:
         """Return the tags of the jobs that have not ended, except those that wait for a later eta."""
         soon = time.monotonic() + _SOON
         return {tag for tag, job in self._jobs.copy().items() if job.due < soon}
-
-    def pending_reports(self) -> int:
-        """Return how many jobs have ended without the broker having heard of it."""
-        return len(self._reports)
 
     def await_reports(self) -> None:
         """Wait a limited time until the broker has heard of all jobs that have ended."""
@@ -113,14 +104,10 @@ class Held:
         self._inbox.wake()
 
     def batch(self) -> int:
-        """Return how many jobs to get at once, or 0 if the channel may get none."""
-        if not self.can_consume():
-            return 0
-        return 1 if self.is_gated() else self.can_consume_max_estimate() or 1
-
-    def is_gated(self) -> bool:
-        """Whether Celery has replaced can_consume for worker_disable_prefetch. It must be asked before each job."""
-        return "can_consume" in vars(self)
+        """Return how many jobs to get at once."""
+        if "can_consume" in vars(self):
+            return 1  # Celery has replaced it for worker_disable_prefetch, and must be asked before each job
+        return self.can_consume_max_estimate() or 1
 
     def hold(self, tag: str, queue: str, tries: int, add_again: Optional[Callable[[], object]] = None) -> None:
         """Keep a job that was just delivered.
@@ -287,10 +274,6 @@ class Held:
         self.await_reports()
 
     restore_unacked_once = restore_unacked
-
-
-def _offer(channel: Any, acks: Acks, success: Success) -> bool:
-    return bool(channel and channel._offer(acks, success))
 
 
 def _add_again(entry: _Entry) -> None:

@@ -24,14 +24,9 @@ class _Sent(threading.Event):
 
 
 class Reports:
-    """Sends reports from other threads. The channel stops fetching while too many are pending.
+    """Sends reports from other threads. The channel stops fetching while too many are pending."""
 
-    offer returns True if it has taken over the sending of a success.
-    """
-
-    def __init__(self, client: Client, leases: Leases, on_sent: Callable[[], None],
-                 offer: Callable[[Acks, Success], bool]) -> None:
-        self._offer = offer
+    def __init__(self, client: Client, leases: Leases, on_sent: Callable[[], None]) -> None:
         self._threads = Threads()
         # A worker's main process is short of CPU time, and prefetched tasks do not wait for acknowledgements.
         self._acks = Acks(client, leases, self._threads, senders_max=1)
@@ -49,9 +44,7 @@ class Reports:
         """Report a success together with others. A worker goes on at once if its tasks run in other processes."""
         seconds = 0 if celery_process.has_process_pool() else self._patience()
         sent = self._pending[tag] = _Sent()
-        success = Success(delivery, functools.partial(self._end, tag, sent))
-        if not self._offer(self._acks, success):
-            self._acks.send(success)
+        self._acks.send(Success(delivery, functools.partial(self._end, tag, sent)))
         if seconds:
             sent.wait(seconds)
 
