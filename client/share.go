@@ -74,7 +74,7 @@ const (
 	replyPatience  = 2 * time.Millisecond  // how long a write waits for a place among those
 	sharedMax      = 128                   // commands in one write
 	slowSharedMax  = 8                     // the same in a slow lane that has a place for another write
-	slowTrip       = time.Millisecond      // longer than a write takes on loopback
+	slowTrip       = 2 * time.Millisecond  // longer than a write takes on a busy loopback
 	sharedBytesMax = 16 << 10              // a larger body would hold up the others
 	deadlineSlack  = 20 * time.Millisecond // by which a caller outwaits its deadline, to learn whether its command was sent
 )
