@@ -20,6 +20,7 @@ import (
 type sharing struct {
 	mu    sync.Mutex
 	lanes map[laneKey]*lane // those with commands under way
+	near  bool              // a write has taken less than nearTrip, so the network is not what a slower one waits for
 }
 
 // laneKey has what decides how long the broker may take for a command.
@@ -34,14 +35,13 @@ type lane struct {
 	underWay int    // writes
 	waking   int    // callers that have their replies, and have not run yet
 	next     *write // nil: no command waits
-	slow     bool   // the last round trip took more than slowTrip
 }
 
-// room returns how many commands a write may have. On a slow network, several small writes keep both sides busy, while a large one lets
-// each side wait for the other.
-func (l *lane) room() int {
-	if l.slow && l.underWay < writesMax {
-		return slowSharedMax
+// room returns how many commands a write of a lane may have. For a distant node, several small writes keep both sides busy, while a large
+// one lets each side wait for the other.
+func (s *sharing) room(l *lane) int {
+	if !s.near && l.underWay < writesMax {
+		return distantSharedMax
 	}
 	return sharedMax
 }
@@ -70,13 +70,13 @@ type write struct {
 }
 
 const (
-	writesMax      = 8                     // of a lane; each needs a connection
-	replyPatience  = 2 * time.Millisecond  // how long a write waits for a place among those
-	sharedMax      = 128                   // commands in one write
-	slowSharedMax  = 8                     // the same in a slow lane that has a place for another write
-	slowTrip       = 2 * time.Millisecond  // longer than a write takes on a busy loopback
-	sharedBytesMax = 16 << 10              // a larger body would hold up the others
-	deadlineSlack  = 20 * time.Millisecond // by which a caller outwaits its deadline, to learn whether its command was sent
+	writesMax        = 8                     // of a lane; each needs a connection
+	replyPatience    = 2 * time.Millisecond  // how long a write waits for a place among those
+	sharedMax        = 128                   // commands in one write
+	distantSharedMax = 8                     // the same for a distant node, while the lane has a place for another write
+	nearTrip         = time.Millisecond      // a node that has never answered a write so soon is distant
+	sharedBytesMax   = 16 << 10              // a larger body would hold up the others
+	deadlineSlack    = 20 * time.Millisecond // by which a caller outwaits its deadline, to learn whether its command was sent
 )
 
 // share runs a command, perhaps together with others of its lane. ctx must have a deadline. As in go-redis, only that ends the wait once
@@ -181,7 +181,7 @@ func (n *node) join(ctx context.Context, l *lane, cmd *redis.Cmd) *write {
 func (n *node) leaveIfDue(l *lane) {
 	switch w := l.next; {
 	case w == nil:
-	case len(w.commands) >= l.room():
+	case len(w.commands) >= n.sharing.room(l):
 		n.leave(l, w)
 		l.next = nil
 	case w.leaving, l.waking > 0:
@@ -214,7 +214,7 @@ func (n *node) leave(l *lane, w *write) {
 		sent := time.Now()
 		w.jobs = n.runLane(ctx, l.key, w.commands)
 		n.update(l, func() {
-			l.slow = time.Since(sent) > slowTrip
+			n.sharing.near = n.sharing.near || time.Since(sent) < nearTrip
 			l.underWay--
 			l.waking += w.callers
 			w.answered = true
