@@ -78,8 +78,8 @@ more-nodes: build ## print what 3, 5 and 9 nodes do with the same CPU for each, 
 	CGO_ENABLED=0 GOBIN=$(CURDIR)/bin go install github.com/nats-io/nats-server/v2@v2.15.3
 	go run -C bench/nodes . $(OPTIONS)
 
-against-libraries: build ## print how fast the packages are against asynq, Sidekiq, node-redis, Celery and Laravel on Redis, and tasks against jobs (15 minutes)
-	go run -C bench/asynq . -jobs 0.5
+against-libraries: build ## print how fast the packages are against asynq, Sidekiq, node-redis, Celery and Laravel on Redis, and tasks against jobs, with delays of 1 ms, 5 ms and none (25 minutes, Linux)
+	go run -C bench/asynq . -jobs 0.5 $(OPTIONS)
 
 outbox-speed: ## print how fast disqo-outbox drains a backlog, against 16 connections that insert rows (2 minutes)
 	go test -tags integration -timeout 30m -run '^$$' -bench Drain -benchtime 1x ./cmd/disqo-outbox
