@@ -128,7 +128,7 @@ final class Client
      */
     public function queueSettings(string $queue): array
     {
-        return $this->queueSettings->of($queue);
+        return $this->queueSettings->of($this, $queue);
     }
 
     /**
@@ -139,7 +139,7 @@ final class Client
      */
     public function settingsForAdd(string $queue): array
     {
-        return $this->queueSettings->forAdd($queue);
+        return $this->queueSettings->forAdd($this, $queue);
     }
 
     /** Whether the broker is known to be a single node. It is not before the first command. */

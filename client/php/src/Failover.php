@@ -16,7 +16,7 @@ final class Failover
         private readonly Nodes $nodes,
         private readonly Log $log,
         private readonly float $connectTimeout,
-        private readonly Riders $riders,
+        private readonly Riders $riders = new Riders(),
     ) {
     }
 

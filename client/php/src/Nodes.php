@@ -173,8 +173,8 @@ final class Nodes
         return $wait;
     }
 
-    /** Notes that a node works. */
-    public function answered(Node $node): void
+    /** Notes that a node works. Returns whether it should be asked for the other nodes. */
+    public function answered(Node $node): bool
     {
         ($this->marks[$node->address] ?? null)?->clear();
         unset($this->marks[$node->address]);
@@ -183,6 +183,7 @@ final class Nodes
         $node->works = true;
         $node->hasAnswered = true;
         $this->needsList = false;
+        return $node->listAt <= Clock::now();
     }
 
     /** Returns a new node, which is avoided if it has just timed out for another process. */

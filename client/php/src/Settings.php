@@ -25,8 +25,11 @@ final class Settings
      */
     private array $known = [];
 
-    public function __construct(private readonly Failover $failover, private readonly Riders $riders)
-    {
+    /** @param ?Failover $failover that of the client; null: each QGET is a call of its own */
+    public function __construct(
+        private readonly ?Failover $failover = null,
+        private readonly Riders $riders = new Riders(),
+    ) {
     }
 
     /**
@@ -35,10 +38,10 @@ final class Settings
      *
      * @return array<string, mixed>
      */
-    public function of(string $queue): array
+    public function of(Client $client, string $queue): array
     {
         if (!$this->is('fresh', $queue)) {
-            $this->note($queue, $this->ask($queue));
+            $this->note($queue, $this->ask($client, $queue));
         }
         return $this->known[$queue]['settings'] ?? [];
     }
@@ -48,9 +51,9 @@ final class Settings
      *
      * @return array<string, mixed>
      */
-    public function forAdd(string $queue): array
+    public function forAdd(Client $client, string $queue): array
     {
-        return $this->is('usable', $queue) ? $this->known[$queue]['settings'] : $this->of($queue);
+        return $this->is('usable', $queue) ? $this->known[$queue]['settings'] : $this->of($client, $queue);
     }
 
     /** Runs an add. If the settings of its queue are stale, a QGET goes in the same write. */
@@ -75,14 +78,15 @@ final class Settings
     }
 
     /** Returns the reply to QGET, or its error. On a new connection, it goes with the greeting. */
-    private function ask(string $queue): mixed
+    private function ask(Client $client, string $queue): mixed
     {
         $words = ['QGET', $queue];
         $ask = function (Node $node) use ($words): mixed {
             $reply = $this->riders->withdraw($words) ?? $node->call($words, Client::ANSWER_TIME);
             return $reply instanceof Refused ? throw $reply : $reply;
         };
-        $run = fn (): mixed => $this->failover->run($ask, repeatFor: Client::ANSWER_TIME);
+        $run = fn (): mixed =>
+            $this->failover ? $this->failover->run($ask, repeatFor: Client::ANSWER_TIME) : $client->call($words);
         try {
             return $this->riders->carry($words, $run);
         } catch (DisqoException $e) {
