@@ -19,7 +19,7 @@ func TestSystemdAcceptsTheUnit(t *testing.T) {
 	t.Parallel()
 	tool := servertest.Need(t, "systemd-analyze")
 	verify := func(unit []byte) string {
-		path := filepath.Join(t.TempDir(), "disqo.service")
+		path := filepath.Join(t.TempDir(), "unit.service")
 		require.NoError(t, os.WriteFile(path, unit, 0o600))
 		// The exit code says nothing: it also covers the machine's units that this one names.
 		out, _ := exec.CommandContext(t.Context(), tool, "verify", path).CombinedOutput()
@@ -28,9 +28,12 @@ func TestSystemdAcceptsTheUnit(t *testing.T) {
 	unit, err := os.ReadFile("deploy/disqo.service")
 	require.NoError(t, err)
 	unit = bytes.ReplaceAll(unit, []byte("/usr/local/bin/disqo"), []byte("/bin/true"))
-	require.NotContains(t, verify(unit), "disqo.service")
+	require.NotContains(t, verify(unit), "unit.service")
 	relay, err := os.ReadFile("deploy/disqo-outbox.service")
 	require.NoError(t, err)
-	require.NotContains(t, verify(bytes.ReplaceAll(relay, []byte("/usr/local/bin/disqo-outbox"), []byte("/bin/true"))), "disqo.service")
-	require.Contains(t, verify(bytes.ReplaceAll(unit, []byte("ExecReload="), []byte("ExecRelod="))), "disqo.service")
+	require.NotContains(t, verify(bytes.ReplaceAll(relay, []byte("/usr/local/bin/disqo-outbox"), []byte("/bin/true"))), "unit.service")
+	worker, err := os.ReadFile("deploy/disqo-worker.service")
+	require.NoError(t, err)
+	require.NotContains(t, verify(bytes.ReplaceAll(worker, []byte("/opt/shop/venv/bin/python"), []byte("/bin/true"))), "unit.service")
+	require.Contains(t, verify(bytes.ReplaceAll(unit, []byte("ExecReload="), []byte("ExecRelod="))), "unit.service")
 }

@@ -25,7 +25,7 @@ type object = map[string]any
 // The StatefulSet's parts fit together, and its configuration is one.
 func TestKubernetes(t *testing.T) {
 	t.Parallel()
-	all := manifest(t)
+	all := manifest(t, "kubernetes.yaml")
 	set := at(t, all["StatefulSet/disqo"], "spec").(object)
 	pod := at(t, set, "template", "spec").(object)
 	labels := at(t, set, "template", "metadata", "labels")
@@ -108,10 +108,10 @@ func TestComposeAllowsTheLongestStop(t *testing.T) {
 	}
 }
 
-// manifest returns the documents of kubernetes.yaml by kind and name.
-func manifest(t *testing.T) map[string]object {
+// manifest returns the documents of a file in deploy by kind and name.
+func manifest(t *testing.T, file string) map[string]object {
 	t.Helper()
-	text, err := os.ReadFile("deploy/kubernetes.yaml")
+	text, err := os.ReadFile("deploy/" + file)
 	require.NoError(t, err)
 	all := make(map[string]object)
 	for d := yaml.NewDecoder(bytes.NewReader(text)); ; {
@@ -182,15 +182,23 @@ func load(t *testing.T, command []any, files map[string]string, dir string) *con
 	return set.Get()
 }
 
+// readUnit returns the settings of a systemd unit in deploy. It joins the values of a repeated key.
+func readUnit(t *testing.T, file string) map[string]string {
+	t.Helper()
+	text, err := os.ReadFile("deploy/" + file)
+	require.NoError(t, err)
+	lines := strings.ReplaceAll(string(text), "\\\n", " ")
+	unit := make(map[string]string)
+	for _, m := range regexp.MustCompile(`(?m)^([A-Za-z]+)=(.*)$`).FindAllStringSubmatch(lines, -1) {
+		unit[m[1]] += m[2]
+	}
+	return unit
+}
+
 // The unit's configuration is one, also with all that is commented out.
 func TestSystemd(t *testing.T) {
 	t.Parallel()
-	text, err := os.ReadFile("deploy/disqo.service")
-	require.NoError(t, err)
-	unit := make(map[string]string)
-	for _, m := range regexp.MustCompile(`(?m)^([A-Za-z]+)=(.*)$`).FindAllStringSubmatch(string(text), -1) {
-		unit[m[1]] += m[2]
-	}
+	unit := readUnit(t, "disqo.service")
 	check := strings.Replace(unit["ExecStart"], "disqo ", "disqo --configcheck ", 1)
 	require.Equal(t, check+"/bin/kill -HUP $MAINPID", unit["ExecReload"], "a reload checks first what a start would read")
 	var command []any

@@ -4,7 +4,6 @@ package docs
 
 import (
 	"bytes"
-	"encoding/json"
 	"fmt"
 	"io"
 	"os"
@@ -339,24 +338,7 @@ func TestPanels(t *testing.T) {
 		return regexp.MustCompile(`(?m)^disqo_peer_round_trip_seconds\{.*\} [0.]*[1-9]`).MatchString(p.nodes[0].scrape(t))
 	})
 	p.pass(scrapeEvery)
-	text, err := os.ReadFile("grafana.json")
-	require.NoError(t, err)
-	var dashboard struct {
-		Panels []struct {
-			Title   string
-			Targets []struct{ Expr string }
-		}
-	}
-	require.NoError(t, json.Unmarshal(text, &dashboard))
-	require.Len(t, dashboard.Panels, 20)
-	variables := strings.NewReplacer("$instance", ".*", "$__rate_interval", (4 * scrapeEvery).String())
-	for _, panel := range dashboard.Panels {
-		for _, target := range panel.Targets {
-			expr := variables.Replace(target.Expr)
-			require.NotContains(t, expr, "$", panel.Title)
-			p.value("count(("+expr+") > 0) > bool 0", object{"labels": "{}", "value": 1})
-		}
-	}
+	p.showsPanels("grafana.json", 20)
 	p.check()
 }
 

@@ -3,6 +3,7 @@
 package docs
 
 import (
+	"encoding/json"
 	"fmt"
 	"io"
 	"net/http"
@@ -28,7 +29,7 @@ const scrapeEvery = 15 * time.Second
 // testTimeout bounds waits for a broker.
 const testTimeout = 30 * time.Second
 
-// prometheus is what Prometheus would know of brokers that it scrapes: real answers of
+// prometheus is what Prometheus would know of brokers and workers that it scrapes: real answers of
 // them, told to promtool as if there were more time between them.
 type prometheus struct {
 	t      *testing.T
@@ -38,20 +39,20 @@ type prometheus struct {
 	checks []object            // expressions and their values, as promtool's tests have them
 }
 
-// target is a broker's HTTP side.
-type target struct{ instance, url string }
+// target is the HTTP side of a broker or a worker.
+type target struct{ job, instance, url string }
 
 func watch(t *testing.T, nodes ...*servertest.Client) *prometheus {
 	t.Helper()
 	servertest.Need(t, "promtool")
 	p := &prometheus{t: t, series: map[string][]string{}}
 	for i, c := range nodes {
-		p.nodes = append(p.nodes, target{fmt.Sprintf("node%d:8711", i), "http://127.0.0.1:" + c.Info("server", "http_port") + "/metrics"})
+		p.nodes = append(p.nodes, target{"disqo", fmt.Sprintf("node%d:8711", i), "http://127.0.0.1:" + c.Info("server", "http_port") + "/metrics"})
 	}
 	return p
 }
 
-// scrape returns what a broker says, "" if it does not answer.
+// scrape returns what a target says, "" if it does not answer.
 func (n *target) scrape(t *testing.T) string {
 	t.Helper()
 	res, err := http.Get(n.url)
@@ -67,12 +68,12 @@ func (n *target) scrape(t *testing.T) string {
 
 var sample = regexp.MustCompile(`(?m)^(disqo_\w+)(?:\{(.*)\})? (\S+)$`)
 
-// pass scrapes the brokers, and lets that much time pass in which they stay as they are.
+// pass scrapes the targets, and lets that much time pass in which they stay as they are.
 func (p *prometheus) pass(span time.Duration) {
 	p.t.Helper()
 	intervals := int(span / scrapeEvery)
 	for _, n := range p.nodes {
-		labels := fmt.Sprintf("instance=%q,job=%q", n.instance, "disqo")
+		labels := fmt.Sprintf("instance=%q,job=%q", n.instance, n.job)
 		body := n.scrape(p.t)
 		up := "1"
 		if body == "" {
@@ -94,7 +95,7 @@ func (p *prometheus) pass(span time.Duration) {
 	p.passed += intervals
 }
 
-// await waits until some broker has a sample.
+// await waits until some target has a sample.
 func (p *prometheus) await(line string) {
 	p.t.Helper()
 	servertest.Until(p.t, line, testTimeout, func() bool {
@@ -137,11 +138,35 @@ func (p *prometheus) value(expression string, samples ...object) {
 	p.checks = append(p.checks, object{"expr": expression, "eval_time": at.String(), "exp_samples": samples})
 }
 
+// showsPanels says that each expression of a Grafana dashboard finds something now.
+func (p *prometheus) showsPanels(file string, panels int) {
+	p.t.Helper()
+	text, err := os.ReadFile(file)
+	require.NoError(p.t, err)
+	var dashboard struct {
+		Panels []struct {
+			Title   string
+			Targets []struct{ Expr string }
+		}
+	}
+	require.NoError(p.t, json.Unmarshal(text, &dashboard))
+	require.Len(p.t, dashboard.Panels, panels)
+	variables := strings.NewReplacer("$job", ".*", "$instance", ".*", "$__rate_interval", (4 * scrapeEvery).String())
+	for _, panel := range dashboard.Panels {
+		for _, target := range panel.Targets {
+			expr := variables.Replace(target.Expr)
+			require.NotContains(p.t, expr, "$", panel.Title)
+			p.value("count(("+expr+") > 0) > bool 0", object{"labels": "{}", "value": 1})
+		}
+	}
+}
+
 // check asks promtool whether all that was said is so.
 func (p *prometheus) check() {
 	p.t.Helper()
-	rules, err := filepath.Abs("alerts.yml")
+	dir, err := os.Getwd()
 	require.NoError(p.t, err)
+	rules := []string{filepath.Join(dir, "alerts.yml"), filepath.Join(dir, "worker-alerts.yml")}
 	var input []object
 	for series, values := range p.series {
 		for len(values) < p.passed {
@@ -150,7 +175,7 @@ func (p *prometheus) check() {
 		input = append(input, object{"series": series, "values": strings.Join(values, " ")})
 	}
 	text, err := yaml.Marshal(object{
-		"rule_files": []string{rules}, "evaluation_interval": scrapeEvery.String(),
+		"rule_files": rules, "evaluation_interval": scrapeEvery.String(),
 		"tests": []object{{"interval": scrapeEvery.String(), "input_series": input, "promql_expr_test": p.checks}},
 	})
 	require.NoError(p.t, err)
