@@ -22,10 +22,10 @@ func (l *nodes) dialer(n *node) func(ctx context.Context, network, addr string) 
 		}
 		if secure, ok := conn.(*tls.Conn); ok {
 			if socket, ok := secure.NetConn().(syscall.Conn); ok {
-				return checkedTLS{secure, socket}, nil
+				conn = checkedTLS{secure, socket}
 			}
 		}
-		return conn, nil
+		return limitIdleTime(conn, l.options.ConnMaxIdleTime), nil
 	}
 }
 

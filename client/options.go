@@ -3,6 +3,7 @@ package client
 import (
 	"cmp"
 	"slices"
+	"time"
 
 	"github.com/redis/go-redis/v9"
 	"github.com/redis/go-redis/v9/maintnotifications"
@@ -10,6 +11,10 @@ import (
 
 // connectionsMax stands for no limit.
 const connectionsMax = 1 << 16
+
+// usualIdleTime is after how long an idle connection is no longer used. A gateway may have forgotten it, and an ADDJOB that is lost there
+// cannot be repeated.
+const usualIdleTime = 30 * time.Second
 
 // connectionOptions returns the options for the connections to each node.
 func connectionOptions(given *redis.UniversalOptions) redis.Options {
@@ -26,6 +31,7 @@ func connectionOptions(given *redis.UniversalOptions) redis.Options {
 	// places, even if the node is back.
 	o.PipelinePoolSize = cmp.Or(o.PipelinePoolSize, -1)
 	o.DialTimeout = cmp.Or(o.DialTimeout, usualAnswerTime) // a TLS handshake has no other limit
+	o.ConnMaxIdleTime = cmp.Or(o.ConnMaxIdleTime, usualIdleTime)
 	forceLogin(&o)
 	return o
 }
