@@ -19,10 +19,12 @@ from .task import Call, Task
 from .task_context import RunningTask, current_task
 from .task_format import Counts, Message
 from .task_handles import BatchHandle, Handle
-from .worker import Bury, Fail, Job, Postpone, Worker
+from .verdicts import Bury, Fail, Postpone, Retry
+from .worker import Job, Worker
 
 __all__ = [
     "AddError", "App", "BatchHandle", "Bury", "Call", "Client", "Counts", "DisqoError", "Fail", "Handle", "Job",
-    "Message", "NotEnoughCopies", "OutOfMemory", "Outcome", "Postpone", "QueueFull", "QueuePaused", "RunningTask",
-    "Task", "TaskDead", "TaskGone", "Unanswered", "Unreachable", "WaitTimeout", "Worker", "current_task", "testing",
+    "Message", "NotEnoughCopies", "OutOfMemory", "Outcome", "Postpone", "QueueFull", "QueuePaused", "Retry",
+    "RunningTask", "Task", "TaskDead", "TaskGone", "Unanswered", "Unreachable", "WaitTimeout", "Worker",
+    "current_task", "testing",
 ]

@@ -5,20 +5,35 @@ The exit status is 0 after a signal, 1 if the module or the worker fails, and 2 
 
 import argparse
 import importlib
-import logging
+import math
 import os
+import re
 import sys
-from typing import List
+from typing import List, Tuple
 
 from .app import App
-from .errors import DisqoError
-from .process import stop_on_signals
-
-log = logging.getLogger("disqo")
+from .command import run_worker
+from .console import UsageError
+from .supervised import Link
+from .supervisor import supervise
 
 
 def _names(text: str) -> List[str]:
     return [name.strip() for name in text.split(",")]
+
+
+def _address(text: str) -> Tuple[str, int]:
+    host, colon, port = text.rpartition(":")
+    if not colon or not port.isdecimal() or int(port) > 65535:
+        raise argparse.ArgumentTypeError(f"give host:port, or :8000 for all addresses, not {text}")
+    return host.strip("[]"), int(port)
+
+
+def _size(text: str) -> int:
+    match = re.fullmatch(r"(\d+(?:\.\d+)?) ?([mg])i?b?", text.strip().lower())
+    if not match or float(match[1]) == 0:
+        raise argparse.ArgumentTypeError(f"give a size with a unit, such as 500mb or 2gb, not {text}")
+    return math.ceil(float(match[1]) * (1 << 20 if match[2] == "m" else 1 << 30))
 
 
 def _parser() -> argparse.ArgumentParser:
@@ -27,20 +42,28 @@ def _parser() -> argparse.ArgumentParser:
     add("app", metavar="module:app", help="the module, and the name of the disqo.App in it")
     add("--queues", type=_names, metavar="A,B", help="in order of preference (default: all queues of tasks, in turns)")
     add("--round-robin", action="store_true", help="let the queues in --queues take turns")
-    add("--handlers", type=int, default=10, metavar="N", help="how many tasks run at once (default: 10)")
+    add("--handlers", type=int, default=10, metavar="N", help="how many tasks a process runs at once (default: 10)")
     add("--time-limit", type=float, metavar="SECONDS", help="for tasks without a timeout (default: none)")
     add("--stop-time", type=float, default=30, metavar="SECONDS", help="for tasks to end after a signal (default: 30)")
     add("--held", action="store_true", help="if this process is killed, give its tasks to other workers at once")
     add("--reuse-threads", action="store_true", help="let a thread run one task after another, which is faster")
-    add("--log-level", type=str.upper, default="INFO", choices=["DEBUG", "INFO", "WARNING", "ERROR"])
+    add("--processes", type=int, metavar="N", help="supervise so many processes, and replace stuck or crashed ones")
+    add("--max-tasks", type=int, metavar="N", help="replace a process after so many tasks")
+    add("--max-memory", type=_size, metavar="SIZE", help="replace a process that uses more, for example 500mb")
+    add("--reload", action="store_true", help="restart when the code changes, for development")
+    add("--http", type=_address, metavar="HOST:PORT", help="serve /healthz and /metrics, without a login")
+    add("--log-outcomes", action="store_true", help="log how each task has ended, and its duration")
+    levels = ["DEBUG", "INFO", "WARNING", "ERROR"]
+    add("--log-level", type=str.upper, default="INFO", choices=levels)
+    # These abbreviations were unambiguous in version 0.6.
+    add("--log-", "--log", "--lo", "--l", dest="log_level", type=str.upper, choices=levels, help=argparse.SUPPRESS)
+    add("--re", dest="reuse_threads", action="store_true", help=argparse.SUPPRESS)
     return parser
 
 
-def _load(parser: argparse.ArgumentParser, target: str) -> App:
+def _load(target: str) -> App:
     """Import an app. An error inside its module keeps its traceback."""
     name, _, attribute = target.partition(":")
-    if not attribute or not all(name.split(".")):
-        parser.error(f"give the app as module:app, for example shop:app, not {target}")
     if os.getcwd() not in sys.path:
         sys.path.insert(0, os.getcwd())
     try:
@@ -48,42 +71,46 @@ def _load(parser: argparse.ArgumentParser, target: str) -> App:
     except ModuleNotFoundError as e:
         if not f"{name}.".startswith(f"{e.name}."):
             raise
-        parser.error(f"there is no module {name} in {os.getcwd()} or on Python's path")
+        raise UsageError(f"there is no module {name} in {os.getcwd()} or on Python's path") from None
+    except SystemExit as e:
+        print(f"worker does not start, because the module {name} has called sys.exit({e.code!r})", file=sys.stderr)
+        raise
     if not hasattr(module, attribute):
-        parser.error(f"the module {name} has no attribute {attribute}")
+        raise UsageError(f"the module {name} has no attribute {attribute}")
     app = getattr(module, attribute)
     if not isinstance(app, App):
-        parser.error(f"{target} must be a disqo.App, not {type(app).__name__}")
+        raise UsageError(f"{target} must be a disqo.App, not {type(app).__name__}")
     return app
+
+
+def _check(args: argparse.Namespace) -> None:
+    name, _, attribute = args.app.partition(":")
+    if not attribute or not all(name.split(".")):
+        raise UsageError(f"give the app as module:app, for example shop:app, not {args.app}")
+    for flag, value in ("--handlers", args.handlers), ("--processes", args.processes), ("--max-tasks", args.max_tasks):
+        if value is not None and value < 1:
+            raise UsageError(f"{flag} must be at least 1")
+    if not 0 <= args.stop_time < math.inf:
+        raise UsageError("--stop-time must be a number of seconds from 0")
+
+
+def _own_command() -> List[str]:
+    """Return the words that have started this process. Python knows its own flags since version 3.10."""
+    return [sys.executable, *getattr(sys, "orig_argv", ["python", "-m", "disqo", *sys.argv[1:]])[1:]]
 
 
 def main() -> int:
     """Return the exit status."""
     parser = _parser()
     args = parser.parse_args()
-    if args.handlers < 1:
-        parser.error("--handlers must be at least 1")
-    if not 0 <= args.stop_time < float("inf"):
-        parser.error("--stop-time must be a number of seconds from 0")
-    app = _load(parser, args.app)
-    # This has no effect if the module has set up logging itself.
-    logging.basicConfig(level=args.log_level, format="%(asctime)s %(levelname)s %(name)s: %(message)s")
     try:
-        worker = app.worker(
-            args.queues, handlers=args.handlers, round_robin=args.round_robin or not args.queues, held=args.held,
-            time_limit=args.time_limit, stop_time=args.stop_time, reuse_threads=args.reuse_threads)
-    except DisqoError as e:
+        _check(args)
+        link = Link.inherited(args)
+        if link is None and (args.processes or args.max_tasks or args.max_memory or args.reload):
+            return supervise(_own_command(), args)
+        return run_worker(link.load(lambda: _load(args.app)) if link else _load(args.app), args, link)
+    except UsageError as e:
         parser.error(str(e))
-    try:
-        with stop_on_signals(worker.stop):  # a supervisor may send its signal as soon as it sees the next line
-            log.info("worker starts with %d handlers; queues: %s; tasks: %s", args.handlers,
-                     ", ".join(args.queues or app._queues), ", ".join(app._registry.functions) or "none")
-            worker.run()
-    except DisqoError as e:
-        log.error("worker cannot work: %s", e)
-        return 1
-    log.info("worker has stopped")
-    return 0
 
 
 if __name__ == "__main__":

@@ -28,6 +28,8 @@ if TYPE_CHECKING:
     from .task import AsyncTask
 
 Hook = TypeVar("Hook", bound=Callable[[Message], Iterator[object]])
+DeathHook = TypeVar("DeathHook", bound=Callable[[Message, BaseException], object])
+WorkerHook = TypeVar("WorkerHook", bound=Callable[[], object])
 
 _BATCH_OPTIONS = {"retry": 30, "maxtries": 25, "keep": KEEP_TIME}
 _BATCH_TTL = 7 * 86400  # seconds after its delay
@@ -100,7 +102,6 @@ class App:
                 raise InvalidType(f"a task is a function, not {function!r}; give its name as name=")
             registered = Function(self._free_name(name, function), function, limit)
             self._registry.functions[registered.name] = registered
-            self._registry.has_timeouts |= limit is not None
             self._queues[queue] = None
             return Task(self._registry, registered, function, queue, options)
 
@@ -125,6 +126,27 @@ class App:
     def on_run(self, hook: Hook) -> Hook:
         """Register middleware as on_enqueue does, which yields while the task runs."""
         self._registry.on_run.append(_middleware(hook))
+        return hook
+
+    def on_dead(self, hook: DeathHook) -> DeathHook:
+        """Register a function that gets a task's Message and error after the task has failed for good in this worker.
+
+        It does not see tasks that expire, that others bury, or whose last try ends with a crash or an expired lease.
+        """
+        self._registry.on_dead.append(_hook(hook, "message", "error"))
+        return hook
+
+    def on_start(self, hook: WorkerHook) -> WorkerHook:
+        """Register a function that each worker calls before its first task. If it fails, the worker does not start.
+
+        An async def runs on the event loop of the worker's tasks.
+        """
+        self._registry.on_start.append(_hook(hook))
+        return hook
+
+    def on_stop(self, hook: WorkerHook) -> WorkerHook:
+        """Register a function as on_start does, which is called after the last task. The latest one is called first."""
+        self._registry.on_stop.append(_hook(hook))
         return hook
 
     def unschedule(self, name: str) -> bool:
@@ -190,6 +212,17 @@ def _middleware(hook: Callable[[Message], Iterator[object]]) -> Middleware:
     if not inspect.isgeneratorfunction(hook):
         raise InvalidType(f"middleware is a plain def with one yield, also for async tasks; {hook!r} is not")
     return contextlib.contextmanager(hook)
+
+
+def _hook(hook: Callable[..., object], *parameters: str) -> Callable[..., object]:
+    if inspect.isgeneratorfunction(hook) or inspect.isasyncgenfunction(hook):
+        raise InvalidType(f"the hook {hook!r} is a generator, whose code would not run: remove its yield")
+    try:
+        with contextlib.suppress(ValueError):  # some built-in functions have no signature
+            inspect.signature(hook).bind(*parameters)
+    except TypeError:
+        raise InvalidType(f"the hook is called as f({', '.join(parameters)}), but {hook!r} cannot be") from None
+    return hook
 
 
 def _check_call(call: object) -> None:

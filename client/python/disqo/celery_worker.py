@@ -4,7 +4,6 @@ kombu can be used without Celery, so Celery is imported only in a process that i
 """
 
 import functools
-import logging
 import sys
 from contextvars import ContextVar
 from operator import attrgetter
@@ -15,8 +14,7 @@ from . import celery_admission, celery_maxtries, celery_outbox, celery_process, 
 from .celery_cancel import cancel as cancel  # noqa: F401  released versions have it here
 from .client import Client, fields
 from .errors import DisqoError
-
-log = logging.getLogger("disqo")
+from .job_log import keep_enabled, log
 
 _LISTED_MAX = 10_000  # tasks of a queue at one node; the worker starts no task while it lists them
 _CLAIM_TIME = 10  # seconds in which all workers have got a control command
@@ -32,6 +30,7 @@ def prepare_pool() -> None:
     if "celery.worker" in sys.modules:
         from celery.signals import worker_process_shutdown, worker_shutdown
 
+        keep_enabled()
         celery_admission.watch_joins()
         celery_outbox.prepare_pool()
         worker_process_shutdown.connect(celery_outbox.flush)
@@ -56,6 +55,7 @@ def extend() -> None:
 def _on_ready(sender: Any, **_: Any) -> None:
     from .celery_outcomes import on_decode_error
 
+    keep_enabled()
     celery_process.register(sender)
     channel = sender.task_consumer.channel
     if getattr(channel.connection, "driver_name", None) == "disqo":

@@ -3,6 +3,7 @@
 import copy
 import ssl
 import sys
+import time
 from dataclasses import dataclass, field
 from typing import Any, Dict, List, Optional, Tuple
 
@@ -64,11 +65,21 @@ class _Greeting:
 
     disqo_used = 0.0
     """The time.monotonic() of the last reply."""
+    _used_at = 0.0  # the same as time.time()
 
     def __init__(self: Any, **options: Any) -> None:
         self._custom_login = options.pop("redis_connect_func", None)
         super().__init__(**options)
         self.redis_connect_func = _Greeting.on_connect  # redis-py 6 does not call on_connect by itself
+
+    def note_use(self) -> None:
+        """Note that a reply has arrived."""
+        self.disqo_used = time.monotonic()
+        self._used_at = time.time()
+
+    def idle_time(self) -> float:
+        """Return the seconds since the last reply. The monotonic clock stands still in a suspended machine."""
+        return max(time.monotonic() - self.disqo_used, time.time() - self._used_at)
 
     def on_connect(self: Any) -> None:
         try:

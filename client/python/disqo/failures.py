@@ -1,17 +1,16 @@
 """What becomes of a job that was not done. A delivery is id:token."""
 
-import logging
 import time
+from enum import Enum, auto
 from typing import Any, Dict, Optional
 
 from .client import SECONDS_MAX, USUAL_TTL, Client, Text
 from .compat import too_old, warn_of_old_node
 from .errors import DisqoError
+from .job_log import log, task_prefix
 from .leases import Leases
 from .node import Command
 from .reasons import shorten
-
-log = logging.getLogger("disqo")
 
 _PAUSE_MAX = 300  # seconds
 _DEPLOY_TIME = 3600  # seconds for which a task that no worker can read uses up no tries
@@ -19,15 +18,23 @@ _BLIND_PAUSE = 10  # seconds between the deliveries of such a task if its age is
 _KEY_TIME = 3600  # seconds for which a job's successor is not added again
 
 
+class Fate(Enum):
+    """What a report has done to a job."""
+
+    UNCHANGED = auto()  # the report was too late, or no node has confirmed it
+    GIVEN_BACK = auto()
+    DEAD = auto()
+
+
 def pause(tries: int) -> int:
     """Return how many seconds a job without a back-off waits if it fails after so many earlier failures."""
     return min(1 << min(tries - 1, _PAUSE_MAX.bit_length()), _PAUSE_MAX) if tries else 0
 
 
-def fail(client: Client, leases: Leases, delivery: str, tries: int, reason: str, body: Optional[Text] = None) -> None:
-    """End a try. The job comes again after its own back-off, or else after a pause."""
+def fail(client: Client, leases: Leases, delivery: str, tries: int, reason: str, body: Optional[Text] = None) -> bool:
+    """End a try, and return whether the broker has counted it. The job comes again after its back-off, or a pause."""
     job = show(client, delivery) if pause(tries) else None
-    _nack(leases, delivery, ("NACK", *_backoff(job, tries), "REASON", shorten(reason)), _changes(body))
+    return _nack(leases, delivery, ("NACK", *_backoff(job, tries), "REASON", shorten(reason)), _changes(body))
 
 
 def _backoff(job: Optional[Dict[str, Any]], tries: int) -> Command:
@@ -58,9 +65,9 @@ def await_deploy(client: Client, leases: Leases, delivery: str, tries: int, reas
     _nack(leases, delivery, ("NACK", *wait, "REASON", shorten(reason)), ttl)
 
 
-def bury(leases: Leases, delivery: str, reason: str) -> None:
-    """Make a job dead."""
-    leases.finish(delivery, "BURY", "REASON", shorten(reason))
+def bury(leases: Leases, delivery: str, reason: str) -> bool:
+    """Make a job dead, and return whether the broker has done so."""
+    return leases.finish(delivery, "BURY", "REASON", shorten(reason))
 
 
 def give_back(leases: Leases, delivery: str, body: Optional[Text] = None) -> None:
@@ -68,27 +75,47 @@ def give_back(leases: Leases, delivery: str, body: Optional[Text] = None) -> Non
     _nack(leases, delivery, ("NACK", "FREE"), _changes(body))
 
 
+def put_off(leases: Leases, delivery: str, seconds: int) -> None:
+    """Return a job that cannot start yet. That uses up no try."""
+    leases.finish(delivery, "NACK", "DELAY", seconds, "FREE")
+
+
 def postpone(client: Client, leases: Leases, delivery: str, tries: int, seconds: int, group: bool,
-             body: Optional[Text] = None, yield_place: bool = False) -> None:
-    """Let a job come again later without using up a try. With group, its whole group waits.
+             body: Optional[Text] = None, yield_place: bool = False) -> Fate:
+    """Let a job come again later without using up a try. With group, its whole group waits."""
+    seconds = min(max(seconds, 1) if group else seconds, SECONDS_MAX - 1)
+    command: Command = ("NACK", *(["GROUP"] if group else []), "DELAY", seconds, "FREE")
+    return _delay(client, leases, delivery, tries, seconds, command, body, yield_place)
+
+
+def retry(client: Client, leases: Leases, delivery: str, tries: int, seconds: int, reason: str,
+          body: Optional[Text]) -> Fate:
+    """End a try, and let the job come again after so many seconds."""
+    seconds = min(seconds, SECONDS_MAX - 1)
+    command: Command = ("NACK", "DELAY", seconds, "REASON", shorten(reason))
+    return _delay(client, leases, delivery, tries + 1, seconds, command, body)
+
+
+def _delay(client: Client, leases: Leases, delivery: str, tries: int, seconds: int, command: Command,
+           body: Optional[Text], yield_place: bool = False) -> Fate:
+    """Send a NACK with a DELAY of so many seconds.
 
     A job that would expire meanwhile gets a new TTL, unless its producer has set a deadline of less than the default
     TTL. If the broker cannot do that, a new job replaces it, and its group does not wait.
     """
-    seconds = min(max(seconds, 1) if group else seconds, SECONDS_MAX - 1)
-    command: Command = ("NACK", *(["GROUP"] if group else []), "DELAY", seconds, "FREE")
     changes = _changes(body, yield_place)
     job = show(client, delivery) if seconds else None
     if job and job["ttl"] <= seconds + job["retry"] and not _has_deadline(job["id"]):
         ttl = min(seconds + client.settings(job["queue"]).get("ttl", USUAL_TTL), SECONDS_MAX)
         successor = job if body is None else {**job, "body": body}
-        leases.finish(delivery, *command, *changes, "TTL", ttl,
-                      otherwise=lambda _: _replace(client, successor, tries, seconds))
+        heard = leases.finish(delivery, *command, *changes, "TTL", ttl,
+                              otherwise=lambda _: _replace(client, delivery, successor, tries, seconds))
     elif job and job["ttl"] <= seconds:
-        log.error("job %s was postponed beyond its TTL, so it is dead", delivery)
-        bury(leases, delivery, "postponed beyond its TTL")
+        log.error("%sjob %s was postponed beyond its TTL, so it is dead", task_prefix(delivery), delivery)
+        return Fate.DEAD if bury(leases, delivery, "postponed beyond its TTL") else Fate.UNCHANGED
     else:
-        _nack(leases, delivery, command, changes)
+        heard = _nack(leases, delivery, command, changes)
+    return Fate.GIVEN_BACK if heard else Fate.UNCHANGED
 
 
 def _changes(body: Optional[Text], yield_place: bool = False) -> Command:
@@ -97,24 +124,25 @@ def _changes(body: Optional[Text], yield_place: bool = False) -> Command:
     return place if body is None else (*place, "BODY", body)
 
 
-def _nack(leases: Leases, delivery: str, command: Command, changes: Command) -> None:
+def _nack(leases: Leases, delivery: str, command: Command, changes: Command) -> bool:
     """Give a job back, without the changes if the broker refuses them."""
     def unchanged(refusal: Exception) -> Command:
         if too_old(refusal):
             warn_of_old_node("a job that comes again keeps its body and its place")
         else:
-            log.error("job %s keeps its body and its place: %s", delivery, refusal, exc_info=refusal)
+            log.error("%sjob %s keeps its body and its place: %s", task_prefix(delivery), delivery, refusal,
+                      exc_info=refusal)
         return command
 
-    leases.finish(delivery, *command, *changes, otherwise=unchanged if changes else None)
+    return leases.finish(delivery, *command, *changes, otherwise=unchanged if changes else None)
 
 
-def _replace(client: Client, job: Dict[str, Any], tries: int, seconds: int) -> Command:
+def _replace(client: Client, delivery: str, job: Dict[str, Any], tries: int, seconds: int) -> Command:
     """Add a job's successor, and return the command that ends the delivery."""
     try:
         _add_successor(client, job, tries, seconds)
     except DisqoError as e:
-        log.error("job %s could not be postponed: %s", job["id"].decode(), e, exc_info=e)
+        log.error("%sjob %s could not be postponed: %s", task_prefix(delivery), job["id"].decode(), e, exc_info=e)
         delay: Command = [] if job["backoff-base"] else ["DELAY", pause(tries)]
         return ("NACK", *delay, "REASON", shorten(f"could not be postponed: {e}"))
     return ("ACKJOB",)

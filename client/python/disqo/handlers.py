@@ -5,16 +5,21 @@ import concurrent.futures
 import inspect
 import os
 import threading
+import time
+import traceback
 from collections.abc import AsyncGenerator, Generator
-from contextlib import contextmanager
+from contextlib import contextmanager, suppress
 from contextvars import ContextVar
-from typing import Any, Awaitable, Callable, Dict, Iterator, List, Optional, Tuple
+from typing import Any, Awaitable, Callable, Dict, Iterator, List, Optional, Set, Tuple
 
+from .job_log import keep_enabled
 from .process import exit_if_child
 
 _CLOSE_TIME = 1.0  # seconds for the tasks that handlers have left behind
+_SUSPENDABLE = inspect.CO_GENERATOR | inspect.CO_COROUTINE | inspect.CO_ASYNC_GENERATOR
 
 _awaited_jobs: "ContextVar[List[str]]" = ContextVar("disqo_awaited_jobs")  # of the Runner that called this handler
+_thread_calls: "ContextVar[Set[concurrent.futures.Future[Any]]]" = ContextVar("disqo_thread_calls")  # of this handler
 
 
 @contextmanager
@@ -32,6 +37,14 @@ class Cancellation(threading.Event):
     """An event that knows whether anybody has seen it set. A handler that returns after that has not finished."""
 
     seen = False
+    interrupts = False
+    """Whether the job's coroutine gets CancelledError too."""
+    since: Optional[float] = None
+    """The time.monotonic() when it was set. Reading this does not count as having seen it."""
+
+    def set(self) -> None:
+        self.since = self.since or time.monotonic()
+        super().set()
 
     def is_set(self) -> bool:
         return self._note(super().is_set())
@@ -45,36 +58,61 @@ class Cancellation(threading.Event):
         return is_set
 
 
+class _Executor(concurrent.futures.ThreadPoolExecutor):
+    """Notes the calls that a coroutine makes in threads, as with asyncio.to_thread. Cancelling it does not end them."""
+
+    def submit(self, *args: Any, **kwargs: Any) -> "concurrent.futures.Future[Any]":
+        future = super().submit(*args, **kwargs)
+        calls = _thread_calls.get(set())
+        calls.add(future)
+        future.add_done_callback(calls.discard)
+        return future
+
+
 class Runner:
     """Calls the handlers of one worker.
 
     All their coroutines run on one event loop, so that they can share connections and locks. It starts with the first.
     """
 
-    def __init__(self) -> None:
+    def __init__(self, handlers: int) -> None:
         self.awaited_jobs: List[str] = []  # for which handlers are in Client.wait now
+        self._threads_max = min(32, (os.cpu_count() or 1) + 4) + handlers  # asyncio's own, and one for each stuck call
         self._lock = threading.Lock()
         self._loop: Optional[asyncio.AbstractEventLoop] = None
         self._thread: Optional[threading.Thread] = None
-        self._tasks: "Dict[asyncio.Task[Any], bool]" = {}  # with whether cancel() has interrupted them
-        self._jobs: "Dict[asyncio.Task[Any], object]" = {}  # for which the tasks work
+        self._tasks: "Dict[asyncio.Task[Any], bool]" = {}  # with whether they have been interrupted
+        self._keys: "Dict[asyncio.Task[Any], object]" = {}  # by which interrupt() finds the tasks
+        self._asked: Optional[float] = None  # time.monotonic() of a callback that the loop has not run yet
 
-    def call(self, function: Callable[..., object], job: object, *args: object) -> Optional[BaseException]:
-        """Call a function with a job, and wait for the work that it returns. Return its error, or None."""
+    def call(self, work: Callable[[], object], key: Optional[Cancellation] = None) -> Optional[BaseException]:
+        """Call a function, and wait for the work that it returns. Return its error, or None.
+
+        key is the cancellation of the job if the function is its handler. See complete().
+        """
         _awaited_jobs.set(self.awaited_jobs)
+        calls: "Set[concurrent.futures.Future[Any]]" = set()
+        _thread_calls.set(calls)
         pid = os.getpid()
         error = None
         try:
-            value = function(job, *args)
+            value = work()
             exit_if_child(pid, None)
-            self.complete(value, job)
+            self.complete(value, key)
         except BaseException as e:  # SystemExit, too, must not end the thread without a report
             error = e
         exit_if_child(pid, error)
+        keep_enabled()
+        if calls and error is not None and key and key.since:
+            concurrent.futures.wait(calls.copy())  # or each retry would leave another thread behind
         return error
 
-    def complete(self, value: Any, job: object) -> Any:
-        """If a handler has returned unfinished work, such as a coroutine, wait for it. Return the final value."""
+    def complete(self, value: Any, key: object, timeout: Optional[float] = None) -> Any:
+        """If a handler has returned unfinished work, such as a coroutine, wait for it. Return the final value.
+
+        A coroutine gets CancelledError after interrupt(key), even if that was called before it started.
+        After timeout seconds, the wait for it ends with a TimeoutError.
+        """
         previous = None
         while value is not previous:  # some objects return themselves when they are awaited
             previous = value
@@ -83,7 +121,7 @@ class Runner:
                 if loop is not self._loop and not loop.is_running():
                     value = loop.run_until_complete(value)
                     continue
-                value, error = asyncio.run_coroutine_threadsafe(self._await(value, job), loop).result()
+                value, error = asyncio.run_coroutine_threadsafe(self._await(value, key), loop).result(timeout)
                 if error is not None:
                     raise error
             elif isinstance(value, concurrent.futures.Future):
@@ -92,11 +130,13 @@ class Runner:
                 raise TypeError("the handler has returned a generator, whose code has not run: remove its yield")
         return value
 
-    async def _await(self, work: Awaitable[Any], job: object) -> Tuple[Any, Optional[BaseException]]:
+    async def _await(self, work: Awaitable[Any], key: object) -> Tuple[Any, Optional[BaseException]]:
         pid, task = os.getpid(), asyncio.current_task()
         assert task is not None
         self._tasks[task] = False
-        self._jobs[task] = job
+        self._keys[task] = key
+        if isinstance(key, Cancellation) and key.interrupts:
+            task.get_loop().call_soon(self._interrupt, task)
         value = error = None
         try:
             value = await work
@@ -104,7 +144,7 @@ class Runner:
             error = e
         exit_if_child(pid, error)
         interrupted = self._tasks.pop(task)
-        del self._jobs[task]
+        del self._keys[task]
         if interrupted and error is None:  # it has caught the CancelledError, and returned
             error = asyncio.CancelledError()
         return value, error
@@ -113,19 +153,38 @@ class Runner:
         with self._lock:
             if self._loop is None:
                 self._loop = asyncio.new_event_loop()
+                self._loop.set_default_executor(_Executor(self._threads_max, thread_name_prefix="asyncio"))
                 self._thread = threading.Thread(target=_run, args=(self._loop,), name="disqo-asyncio", daemon=True)
                 self._thread.start()
             return self._loop
 
-    def cancel(self, job: object = None) -> None:
-        """Raise CancelledError in the coroutine of a job, or in all that are running."""
-        for task, its_job in self._jobs.copy().items():
-            if job in (None, its_job) and not task.get_loop().is_closed():
+    def interrupt(self, key: Cancellation) -> None:
+        """Cancel a job, and raise CancelledError in its coroutine."""
+        key.interrupts = True
+        key.set()
+        self._interrupt_all(lambda its_key: its_key is key)
+
+    def interrupt_hooks(self) -> None:
+        """Raise CancelledError in the coroutines that belong to no handler."""
+        self._interrupt_all(lambda its_key: its_key is None)
+
+    def _interrupt_all(self, matches: Callable[[object], bool]) -> None:
+        for task, key in self._keys.copy().items():
+            if matches(key) and not task.get_loop().is_closed():
                 task.get_loop().call_soon_threadsafe(self._interrupt, task)
 
     def _interrupt(self, task: "asyncio.Task[Any]") -> None:
         if task in self._tasks:
             self._tasks[task] = task.cancel()
+
+    def blocked_time(self) -> float:
+        """Return for how many seconds the event loop has been blocked. Only calls of this method notice that."""
+        with self._lock:
+            asked = self._asked
+            if asked is None and self._loop:
+                self._asked = time.monotonic()
+                self._loop.call_soon_threadsafe(setattr, self, "_asked", None)
+        return time.monotonic() - asked if asked else 0
 
     def close(self) -> None:
         """End the event loop."""
@@ -150,3 +209,28 @@ def _run(loop: asyncio.AbstractEventLoop) -> None:
     tasks.add(loop.create_task(loop.shutdown_asyncgens()))
     loop.run_until_complete(asyncio.wait(tasks, timeout=_CLOSE_TIME))
     loop.close()
+
+
+def clear_frames(error: Optional[BaseException]) -> None:
+    """Free the local variables in the tracebacks of a handler's error and its causes. The tracebacks stay readable.
+
+    A frame that refers to the error makes a cycle, and the garbage collector does not know how large the objects are.
+    Clearing a suspended coroutine would close it, so only those are cleared that Runner has awaited to their end.
+    """
+    errors = [error]
+    seen = set()
+    while errors:
+        error = errors.pop()
+        if not isinstance(error, BaseException) or id(error) in seen:
+            continue
+        seen.add(id(error))
+        members = getattr(error, "exceptions", None) if "Group" in type(error).__name__ else None
+        errors += [error.__cause__, error.__context__, *(members if isinstance(members, tuple) else ())]
+        caller = None
+        for frame, _ in traceback.walk_tb(error.__traceback__):
+            has_ended = not frame.f_code.co_flags & _SUSPENDABLE or Runner._await.__code__ in (caller, frame.f_code)
+            if has_ended:
+                with suppress(RuntimeError):  # it still runs
+                    frame.clear()
+                    frame.f_locals  # before Python 3.13, this updates a copy that an error tracker may have made
+            caller = frame.f_code

@@ -225,7 +225,7 @@ class Held:
             log.error("job %s of %s is dead: %s", tag, entry.queue, reason.partition("\n")[0], exc_info=error)
             self._report(tag, lambda delivery: bury(self._leases, delivery, reason))
 
-    def _report(self, tag: str, send: Callable[[str], None]) -> None:
+    def _report(self, tag: str, send: Callable[[str], object]) -> None:
         delivery = self._forget(tag)
         if delivery:
             self._reports.send(tag, functools.partial(send, delivery))

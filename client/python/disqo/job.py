@@ -5,10 +5,11 @@ from dataclasses import dataclass, field
 from typing import Any, List, Optional
 
 from .client import Client, Text
-from .errors import InvalidType
+from .errors import DisqoError, InvalidType
 from .failures import show
 from .handlers import Cancellation
-from .leases import Leases
+from .job_log import printable, task_prefix, with_task
+from .leases import Leases, repeats
 from .progress import encode
 from .replies import fields
 
@@ -34,6 +35,9 @@ class Job:
     """How often the job has come back from being dead. A broker of version 0.3 does not say."""
     _expired_leases: int = field(default=0, init=False, repr=False)
     _crashes: int = field(default=0, init=False, repr=False)
+    _max_tries: Optional[int] = field(default=None, init=False, repr=False)  # once the broker has been asked
+    _task: Optional[str] = field(default=None, init=False, repr=False)  # the name in its body
+    _read_body: object = field(default=None, init=False, repr=False)  # a task's body, which is parsed only once
     _next_body: Optional[Text] = field(default=None, init=False, repr=False)
     _result: object = field(default=None, init=False, repr=False)
     _client: Optional[Client] = field(default=None, init=False, repr=False)
@@ -53,6 +57,23 @@ class Job:
         shown = self._client._show_copy(self.id) if self._client else None
         return shown["group"].decode(errors="surrogateescape") if shown and "group" in shown else None
 
+    def is_last_try(self) -> bool:
+        """Return whether the job will not run again if it fails now, because of its maxtries or a retry of 0.
+
+        The first call asks the broker, so make it while the handler runs. The error is a DisqoError if no node knows.
+        """
+        if self._client is None:
+            return False
+        return not repeats(self.id) or 0 < self._ask_max_tries(self._client) <= self.tries + 1
+
+    def _ask_max_tries(self, client: Client) -> int:
+        if self._max_tries is None:
+            shown = client._show_copy(self.id)
+            if shown is None:
+                raise DisqoError(f"no node knows job {self.id}: it was cancelled, or has ended")
+            self._max_tries = int(shown["max-tries"])
+        return self._max_tries
+
     def set_result(self, result: object) -> None:
         """Set what Client.wait returns if the handler raises no error. What the handler returns is not sent.
 
@@ -71,7 +92,17 @@ class Job:
     @property
     def delivery(self) -> str:
         """How commands name this delivery of the job: a late worker changes nothing."""
-        return f"{self.id}:{self.token}"
+        return with_task(f"{self.id}:{self.token}", self._task)
+
+    @property
+    def _name(self) -> str:
+        """The job's task, or else its queue."""
+        return self._task or self.queue
+
+    @property
+    def _subject(self) -> str:
+        """How a line of the log about the job begins."""
+        return f"{task_prefix(self.delivery)}job {self.id} of {printable(self.queue)}"
 
 
 def jobs_of(reply: Any) -> List[Job]:

@@ -1,6 +1,5 @@
 """Keeps jobs from other workers while they run."""
 
-import logging
 import math
 import os
 import threading
@@ -10,13 +9,12 @@ from typing import Callable, Dict, List, Optional, Sequence, Set, Union
 from .client import Client
 from .compat import too_old, warn_of_old_node
 from .errors import Action, action, code, temporary
+from .job_log import log, task_prefix
 from .node import ANSWER_TIME, KEEPALIVE_TIME, Command
 from .pauses import pauses
 from .progress import Progress
 from .reasons import with_short_reason
 from .results import drop_result
-
-log = logging.getLogger("disqo")
 
 _FIRST_BEAT = 0.3  # seconds; RETRY is at least one
 _SHORTEST = 1.0
@@ -145,8 +143,8 @@ class Leases:
         return job not in self._inherited
 
     def finish(self, job: str, *command: Union[str, bytes, int], otherwise: Optional[Fallback] = None,
-               fenced: bool = False) -> None:
-        """Send how a job ended to one node after another until one answers.
+               fenced: bool = False) -> bool:
+        """Send how a job ended to one node after another until one answers. Return whether that changed the job.
 
         A success goes without the token, so that it counts even if it is late. It is repeated until stop_repeating(),
         and so is a retry with a new body. Other reports are repeated until the lease ends.
@@ -157,21 +155,23 @@ class Leases:
         """
         until = self.end(job)
         if job in self._inherited:
-            return
+            return False
         success = command[0] == "ACKJOB" and command[1:2] != ("FAILED",)
         if success or "BODY" in command:
             until = math.inf
         try:
-            self._tell(job.partition(":")[0] if success and not fenced else job, until, command, otherwise)
+            return self._tell(job, job.partition(":")[0] if success and not fenced else job, until, command, otherwise)
         finally:
             self._client.release(job)
 
-    def _tell(self, job: str, until: float, command: Command, otherwise: Optional[Fallback]) -> None:
-        for wait in pauses(_REPORT_PAUSE_MAX):
+    def _tell(self, job: str, target: str, until: float, command: Command, otherwise: Optional[Fallback]) -> bool:
+        waits = pauses(_REPORT_PAUSE_MAX)
+        while True:
+            wait = next(waits)
             name, *words = command
-            reply = self._client.tell(str(name), [job], *words)[0]
+            reply = self._client.tell(str(name), [target], *words)[0]
             if not isinstance(reply, Exception):
-                return
+                return bool(reply)
             refused = action(reply) in (Action.GIVE_UP, Action.OTHER_NODE_IF_ACCEPTED)
             final = not temporary(reply) or time.monotonic() + wait > until or self._last_attempt.is_set()
             falls_back = otherwise is not None and too_old(reply)
@@ -182,14 +182,14 @@ class Leases:
                 (drop_result if words[0] == "RESULT" else _drop_failure)(job, reply)
                 command = [name]
             elif words[:1] == ["GROUP"] and not temporary(reply) and not falls_back:
-                log.error("job %s is postponed without its group: %s", job, reply, exc_info=reply)
+                log.error("%sjob %s is postponed without its group: %s", task_prefix(job), job, reply, exc_info=reply)
                 command = [name, *words[1:]]
             elif otherwise and refused:
                 command, otherwise = otherwise(reply), None
             elif final:
-                log.error("the broker did not hear %s for job %s, so it comes again: %s", name, job, reply,
-                          exc_info=reply)
-                return
+                log.error("%sthe broker did not hear %s for job %s, so it comes again: %s", task_prefix(job), name, job,
+                          reply, exc_info=reply)
+                return False
             else:
                 self._last_attempt.wait(wait)
 
@@ -301,4 +301,4 @@ def _drop_failure(job: str, error: Exception) -> None:
     if too_old(error):
         warn_of_old_node("a job that has failed for good counts as done")
     else:
-        log.error("job %s has failed, but is acknowledged as done: %s", job, error, exc_info=error)
+        log.error("%sjob %s has failed, but is acknowledged as done: %s", task_prefix(job), job, error, exc_info=error)

@@ -23,6 +23,7 @@ _QUIET_TIME = 1.0  # seconds without a reply, after which a node may be frozen
 KEEPALIVE_TIME = 5.0  # the most seconds between two uses of a connection that a load balancer must not close
 _STALE_TIME = KEEPALIVE_TIME + 1  # seconds without use, after which a load balancer may have dropped it silently
 _STALE_ANSWER_TIME = 1.5  # seconds for the PING on such a connection
+_IDLE_TIME_MAX = 30.0  # seconds without use, after which a connection is not even tried
 _IDLE_MIN = 2  # connections that an idle worker keeps: to fetch, and to report
 
 Release = Callable[[], None]
@@ -88,7 +89,7 @@ class Kept:
             if self._connection and self._connection.can_read(0):
                 self._pinged = False
                 self._connection.read_response()
-                self._connection.disqo_used = time.monotonic()
+                self._connection.note_use()
         except _LOST:
             self._drop()
         except redis.ResponseError as e:
@@ -175,7 +176,8 @@ class Node:
                 self._repeat_without_local(connection, commands, replies, limit)
                 if all(action(reply) is Action.OTHER_NODE for reply in replies):
                     raise Unreachable(f"{self.address}: {replies[0]}") from replies[0]
-            self._heard = connection.disqo_used = time.monotonic()
+            connection.note_use()
+            self._heard = connection.disqo_used
             reusable = not any(code(error) == "LEAVING" for error in errors)
         except redis.AuthenticationError:
             raise
@@ -268,9 +270,10 @@ class Node:
                 connection = self._idle.pop()
             except IndexError:
                 return None
-            stale = time.monotonic() - connection.disqo_used > _STALE_TIME
+            idle_time = connection.idle_time()
+            stale = idle_time > _STALE_TIME
             try:
-                if connection.pid == os.getpid() and not connection.can_read(0):
+                if connection.pid == os.getpid() and idle_time <= _IDLE_TIME_MAX and not connection.can_read(0):
                     if stale:
                         self._ping(connection, min(limit, _STALE_ANSWER_TIME))
                     return connection

@@ -15,8 +15,8 @@ _forking = threading.local()  # mask is the thread's signal mask before its fork
 
 
 @contextmanager
-def stop_on_signals(stop: Callable[[], None]) -> Iterator[None]:
-    """Let SIGTERM and SIGINT call stop, in this process only. It has no effect outside the main thread."""
+def stop_on_signals(stop: Callable[[int], None]) -> Iterator[None]:
+    """Let SIGTERM and SIGINT call stop with their number, in this process. It has no effect outside the main thread."""
     if threading.current_thread() is not threading.main_thread():
         yield
         return
@@ -32,7 +32,7 @@ def stop_on_signals(stop: Callable[[], None]) -> Iterator[None]:
     def handle(number: int, _: Any) -> None:
         if os.getpid() == pid:
             for stop in stops:
-                stop()
+                stop(number)
         else:  # the fork has run no hooks
             restore()
             signal.raise_signal(number)

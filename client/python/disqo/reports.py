@@ -48,7 +48,7 @@ class Reports:
         if seconds:
             sent.wait(seconds)
 
-    def send(self, tag: str, report: Callable[[], None]) -> None:
+    def send(self, tag: str, report: Callable[[], object]) -> None:
         """Run a report, and wait a limited time for it."""
         seconds = self._patience()
         sent = self._pending[tag] = _Sent()

@@ -1,13 +1,11 @@
 """The result of a job: how a worker sends it, and how a program gets it."""
 
 import json
-import logging
 from dataclasses import dataclass
 from typing import Any, List, Optional, Union
 
 from .errors import code
-
-log = logging.getLogger("disqo")
+from .job_log import log, task_prefix
 
 _BYTES_MAX = 1 << 20  # the largest result that the broker takes
 
@@ -56,4 +54,4 @@ def _encode(result: object) -> bytes:
 def drop_result(job: str, error: Exception) -> None:
     """Report a result that does not reach the broker."""
     why = "a node of version 0.2 takes no results" if code(error) == "BADID" else error  # it takes RESULT for an id
-    log.error("job %s is acknowledged without its result: %s", job, why, exc_info=error)
+    log.error("%sjob %s is acknowledged without its result: %s", task_prefix(job), job, why, exc_info=error)

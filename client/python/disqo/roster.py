@@ -4,15 +4,17 @@ import math
 import threading
 import time
 from dataclasses import dataclass
-from typing import Callable, Dict, Optional
+from typing import Callable, Dict, List, Optional, Tuple
 
 from .handlers import Cancellation
 from .job import Job
 from .leases import repeats
+from .shift import Shift
 
 _POLL_TIME = 0.1  # seconds. Nothing signals a stop, or that a report has become slow.
 _TURN_TIME = 0.1  # seconds for which a fetched job waits for a handler, before it goes back
 _ISOLATION_TIME = 600.0  # how long a suspect waits for the other jobs, and they for it. Some jobs never end.
+_STUCK_TIME = 5.0  # seconds after its time limit, from which a handler counts as stuck
 _SLOW_REPORTS_MAX = 256  # each has a thread
 
 
@@ -26,12 +28,22 @@ class Entry:
     succeeded: bool = False
     busy_until: float = math.inf  # time.monotonic() when it stops occupying a handler
     replaced: bool = False  # its report is being repeated, and the job that came with the refusal has its handler
+    started: float = math.inf  # time.monotonic() when its handler was called
+    deadline: float = math.inf  # time.monotonic() of its time limit
     overrun: Optional[TimeoutError] = None  # is set at the time limit, whose thread then reports the failure
+    overrun_reported: bool = False
+    earlier: "Optional[Entry]" = None  # a run of the same job, because of which this delivery goes back
+    has_come_again: bool = False  # while its handler ran
 
     @property
     def is_cancelled(self) -> bool:
         """Whether the job is cancelled. Unlike the handler's own check, this does not count as having seen it."""
-        return threading.Event.is_set(self.cancellation)
+        return self.cancellation.since is not None
+
+    @property
+    def is_stuck(self) -> bool:
+        """Whether its handler goes on long after its time limit."""
+        return self.handling and self.overrun is not None and time.monotonic() > self.deadline + _STUCK_TIME
 
 
 Entries = Dict[Job, Entry]
@@ -43,15 +55,16 @@ class Roster:
     A handler is free, or belongs to a job, or to the one GETJOB that may block. A finished job keeps its handler while
     its report is on its way, so the fetch that goes with the report needs no other.
 
-    isolates says whether suspects run alone now, and is_open whether the worker takes jobs.
+    isolates says whether suspects run alone now. That ignores handlers past their time limit: they may never end.
     """
 
-    def __init__(self, handlers: int, isolates: Callable[[], bool], is_open: Callable[[], bool]) -> None:
+    def __init__(self, handlers: int, isolates: Callable[[], bool], shift: Shift) -> None:
         self.changed = threading.Condition()  # guards all fields. The private methods need it held.
         self.entries: Entries = {}
         self._handlers = handlers
         self._isolates = isolates
-        self._is_open = is_open
+        self._shift = shift
+        self._running: Dict[str, Entry] = {}  # by the ids of the jobs whose handlers run
         self._reserved = 0  # handlers for the GETJOB that may block
         self._fetches = 0  # that are under way with reports
         self._waiters = 0  # threads of jobs that wait for their turn
@@ -61,7 +74,7 @@ class Roster:
     def reserve(self) -> int:
         """Wait for free handlers, and keep them for a GETJOB until admit(). Return their number, or 0 at a stop."""
         with self.changed:
-            while self._is_open():
+            while self._shift.is_open():
                 free = self._free()
                 if free > 0 and not self._is_isolating():
                     self._reserved = free
@@ -73,7 +86,7 @@ class Roster:
         """Return whether a fetch may go with a report now. If so, it is under way until admit()."""
         with self.changed:
             has_too_many = len(self.entries) >= self._handlers + _SLOW_REPORTS_MAX
-            if has_too_many or not self._is_open() or self._is_isolating():
+            if has_too_many or not self._shift.is_open() or self._is_isolating():
                 return False
             self._fetches += 1
             return True
@@ -106,6 +119,10 @@ class Roster:
                 self._waiters -= 1
             entry.waiting = False
             entry.handling = starts
+            if starts:
+                entry.started = time.monotonic()
+                self._running[job.id] = entry
+                self._shift.count_start()
             if entry is self._suspect:
                 self._alone_until = time.monotonic() + _ISOLATION_TIME
             return starts
@@ -113,7 +130,10 @@ class Roster:
     def _turn(self, job: Job, entry: Entry, is_overdue: bool) -> Optional[bool]:
         """Return whether a job starts or goes back, or None if it waits. An at-most-once job cannot go back."""
         is_suspect = entry is self._suspect
-        is_wanted = self._is_open() and not entry.is_cancelled and (is_suspect or not self._is_isolating())
+        if job.id in self._running and repeats(job.id):
+            entry.earlier = self._running[job.id]
+            return False
+        is_wanted = self._shift.is_open() and not entry.is_cancelled and (is_suspect or not self._is_isolating())
         if not is_wanted and repeats(job.id):
             return False
         if is_wanted and is_suspect and not is_overdue and self._isolates() and not self._is_alone(entry):
@@ -121,6 +141,20 @@ class Roster:
         if entry.is_cancelled or self._has_room():
             return True
         return False if is_overdue and repeats(job.id) else None
+
+    def is_running(self, job: Job) -> bool:
+        """Return whether a handler runs this delivery of a job, or an earlier one."""
+        return job.id in self._running
+
+    def running(self) -> List[Tuple[Job, Entry]]:
+        """Return the jobs whose handlers run."""
+        with self.changed:
+            return [(job, entry) for job, entry in self.entries.items() if entry.handling and not entry.waiting]
+
+    def end_handler(self, job: Job, entry: Entry) -> None:
+        """Note that a handler has returned. The caller holds changed."""
+        entry.handling = False
+        self._running.pop(job.id, None)
 
     def remove(self, job: Job) -> None:
         """Forget a job that has been reported."""
@@ -144,9 +178,11 @@ class Roster:
 
     def _is_isolating(self) -> bool:
         suspect = self._suspect
-        return bool(suspect and time.monotonic() < min(self._alone_until, suspect.busy_until) and self._isolates())
+        if suspect is None or suspect.overrun:
+            return False
+        return time.monotonic() < min(self._alone_until, suspect.busy_until) and self._isolates()
 
     def _is_alone(self, suspect: Entry) -> bool:
         now = time.monotonic()
-        others = (entry for entry in self.entries.values() if entry is not suspect)
+        others = (entry for entry in self.entries.values() if entry is not suspect and not entry.overrun)
         return not self._reserved and not self._fetches and all(entry.busy_until < now for entry in others)

@@ -5,8 +5,8 @@ from contextvars import ContextVar
 from dataclasses import dataclass
 from typing import Dict, Optional
 
+from .job import Job
 from .task_format import Counts
-from .worker import Job
 
 
 @dataclass(frozen=True)
@@ -22,6 +22,10 @@ class RunningTask:
     def cancelled(self) -> threading.Event:
         """Is set when the task should stop. See Job.cancelled."""
         return self.job.cancelled
+
+    def is_last_try(self) -> bool:
+        """Return whether the task is dead if it fails now. See Job.is_last_try."""
+        return self.job.is_last_try()
 
     def progress(self, text: str) -> None:
         """Say how far the task is, for Handle.progress and the dashboard. See Job.progress."""

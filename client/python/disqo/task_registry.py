@@ -4,12 +4,13 @@ import functools
 from typing import Any, Callable, ContextManager, Dict, List, Sequence, TypeVar
 
 from .errors import UnreadableTask
+from .job import Job
+from .job_log import with_task
 from .results import drop_result
 from .task_context import RunningTask, running
 from .task_format import Body, Message, write_body
 from .task_function import Function
 from .task_store import Store
-from .worker import Job
 
 T = TypeVar("T")
 Middleware = Callable[[Message], ContextManager[object]]
@@ -35,9 +36,11 @@ class Registry:
         self.store = store
         self.outbox = outbox  # the name of the table
         self.functions: Dict[str, Function] = {}
-        self.has_timeouts = False  # whether a function has one. If not, workers read each body only once.
         self.on_enqueue: List[Middleware] = []
         self.on_run: List[Middleware] = []
+        self.on_dead: List[Callable[[Message, BaseException], object]] = []
+        self.on_start: List[Callable[[], object]] = []
+        self.on_stop: List[Callable[[], object]] = []
 
     def send(self, name: str, values: Dict[str, Any], args: Dict[str, Any], add: Callable[[bytes], T]) -> T:
         """Call add with a task's body, inside the middleware. values and args are what Function.bind returns."""
@@ -66,7 +69,21 @@ class Registry:
         try:
             result = function.write_result(value)
         except Exception as e:  # the work is done, so it must not run again
-            drop_result(job.id, e)
+            drop_result(with_task(job.id, body.task), e)
         else:
             if result is not None:
                 job.set_result(result)
+
+    def call_on_dead(self, job: Job, body: Body, error: BaseException,
+                     call: Callable[[Callable[[], object]], object]) -> None:
+        """Pass each hook for a dead task to call. Inside it, current_task() is that task."""
+        function = self.functions.get(body.task)
+        if function is None or not self.on_dead:
+            return
+        token = running.set(RunningTask(job, body.headers, body.counts))
+        try:
+            message = Message(body.task, function.read_args(body.args), body.headers)
+            for hook in self.on_dead:
+                call(functools.partial(hook, message, error))
+        finally:
+            running.reset(token)

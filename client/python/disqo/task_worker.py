@@ -1,46 +1,86 @@
 """The worker of an app."""
 
-import logging
-from typing import Any, Optional, Sequence, Union
+import functools
+import os
+import time
+from typing import Any, Callable, Optional, Sequence, Union
 
 from .batch_state import BATCH_TASK
 from .batch_steps import Delivery
 from .client import Client
 from .errors import UnreadableTask
-from .failures import await_deploy
-from .task_format import read_body
+from .failures import show
+from .job_log import log
+from .task_format import Body, read_body
 from .task_registry import Registry
+from .verdicts import Bury
 from .worker import Job, Worker
 
-log = logging.getLogger("disqo")
+_CRASHES_MIN = 2  # after which a task is to blame: it has run alone since the first one
 
 
 class TaskWorker(Worker):
-    """Runs tasks and batches, each task with its own time limit."""
+    """Runs tasks and batches, each task with its own time limit, between the app's hooks."""
 
     def __init__(self, client: Client, queues: Union[str, Sequence[str]], registry: Registry, **options: Any) -> None:
         super().__init__(client, queues, self._run_task, **options)
         self._registry = registry
+        self._counts_crashes = False  # whether they use up a task's maxtries. The broker does not count them as tries.
+        self._endings.runs_tasks = True
+
+    def _serve(self) -> None:
+        self._endings.finds_deaths |= bool(self._registry.on_dead)
+        for hook in self._registry.on_start:
+            error = self._runner.call(hook)
+            if error is not None:
+                raise error
+        try:
+            super()._serve()
+        finally:
+            if self._shift.pid == os.getpid():  # under gevent, a fork copies this thread
+                for hook in reversed(self._registry.on_stop):
+                    self._call_hook("on_stop", functools.partial(self._call_on_stop, hook))
+
+    def _call_on_stop(self, hook: Callable[[], object]) -> None:
+        """Wait only a limited time for a coroutine: a stuck task may block the event loop."""
+        self._runner.complete(hook(), None, max(0, self._shift.exit_by() - time.monotonic()))
+
+    def _identify(self, job: Job) -> None:
+        try:
+            body = job._read_body = read_body(job.body)
+        except UnreadableTask:
+            return  # the handler raises it again
+        job._task = body.task
 
     def _run_task(self, job: Job) -> None:
-        body = read_body(job.body)
+        body = _body_of(job)
+        if job._crashes and self._counts_crashes:
+            self._check_crashes(job)
         if body.task == BATCH_TASK:
             Delivery(self._client, job, body).run()
         else:
-            self._registry.run(job, body, self._runner.complete)
+            self._registry.run(job, body, lambda value, _: self._runner.complete(value, job.cancelled))
+
+    def _check_crashes(self, job: Job) -> None:
+        shown = show(self._client, job.delivery) if job._crashes >= _CRASHES_MIN else None
+        if shown and 0 < shown["max-tries"] <= job.tries + job._crashes:
+            raise Bury(f"the task has crashed its process {job._crashes} times")
+        log.warning("%s runs again after its process has crashed (crashes: %d)", job._subject, job._crashes)
+
+    def _label_of(self, job: Job) -> str:
+        """Return a job's task for metrics, or "" for an unknown one: its name could be anything."""
+        return job._task if job._task and (job._task in self._registry.functions or job._task == BATCH_TASK) else ""
 
     def _time_limit_of(self, job: Job) -> Optional[float]:
-        if self._time_limit is None and not self._registry.has_timeouts:
-            return None
-        try:
-            function = self._registry.functions.get(read_body(job.body).task)
-        except UnreadableTask:
-            return None
+        function = self._registry.functions.get(job._task or "")
         return (function.timeout or self._time_limit) if function else None
 
-    def _report(self, job: Job, error: Optional[BaseException], interrupted: bool) -> None:
-        if interrupted or not isinstance(error, UnreadableTask):
-            super()._report(job, error, interrupted)
-            return
-        await_deploy(self._client, self._leases, job.delivery, job.tries, str(error))
-        log.warning("job %s of %s goes back to its queue: %s", job.id, job.queue, error)
+    def _call_on_dead(self, job: Job, error: BaseException) -> None:
+        super()._call_on_dead(job, error)
+        name = f"{job._subject}: on_dead"
+        call = functools.partial(self._call_hook, name)
+        call(lambda: self._registry.call_on_dead(job, _body_of(job), error, call))
+
+
+def _body_of(job: Job) -> Body:
+    return job._read_body if isinstance(job._read_body, Body) else read_body(job.body)

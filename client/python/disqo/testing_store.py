@@ -11,7 +11,7 @@ from dataclasses import dataclass, field
 from typing import Any, Dict, List, Optional, Set, Tuple, Union
 
 from .batch_state import BATCH_TASK, Part, read_state
-from .errors import DisqoError, InvalidValue
+from .errors import DisqoError, InvalidValue, UnreadableTask
 from .keys import key_options
 from .progress import encode
 from .reasons import describe
@@ -60,6 +60,9 @@ class _Delivery(Job):
 
     def progress(self, text: Union[str, bytes]) -> None:
         self.entry.progress = encode(text).decode()
+
+    def is_last_try(self) -> bool:
+        return True  # nothing is retried here
 
 
 def _complete(value: Any, _: Job) -> Any:
@@ -178,7 +181,10 @@ class MemoryStore:
         except Postpone as e:
             self._queue(entry, self._now + max(0, e.seconds))
         except Exception as e:
+            is_cancelled = entry.outcome is not None
             self._end(entry, entry.outcome or Outcome("dead", reason=describe(e)))
+            if not is_cancelled and not isinstance(e, UnreadableTask):
+                self._registry.call_on_dead(job, read_body(entry.body), e, lambda hook: _complete(hook(), job))
             raise
         else:
             option: List[Any] = result_option(entry.id, job._result)

@@ -1,36 +1,37 @@
 """Gets jobs, and calls a function for each."""
 
 import functools
-import logging
 import math
 import os
 import threading
 import time
-import traceback
 from concurrent.futures import CancelledError
 from typing import Any, Callable, List, Optional, Sequence, TypeVar, Union
 
 from .acks import Acks, Refill, Success
 from .client import Client
 from .durations import Duration, seconds_of
+from .endings import DONE, INTERRUPTED, Endings
 from .errors import NODE_FAILURES, InvalidType, InvalidValue, own_errors
-from .failures import bury, fail, give_back, postpone
 from .fetching import Fetch
-from .handlers import Cancellation, Runner
+from .handlers import Cancellation, Runner, clear_frames
 from .job import Job as Job, is_suspect as is_suspect, jobs_of as jobs_of
+from .job_log import keep_enabled, log
 from .leases import Leases
 from .pauses import pauses
 from .process import stop_on_signals
-from .reasons import describe, reason_of, shorten
+from .reasons import describe
 from .results import result_option
 from .roster import Entries, Entry, Roster
+from .shift import Shift
 from .threads import Threads, Work
-
-log = logging.getLogger("disqo")
+from .verdicts import Bury as Bury, Fail as Fail, Postpone as Postpone  # noqa: F401  released versions have them here
+from .watch import Watch
 
 _FETCH_TIME = 2.0  # seconds; the longest wait of a GETJOB, and so of a worker that stops
 _PAUSE_STEP = 0.1
 _LAST_TIME = 5.0  # for handlers to end after stop_time
+_HURRIED_TIME = 1.0  # the same after a second Ctrl-C
 _STEADY_TIME = 0.5  # a GETJOB that fails after this long does not make the next pause longer
 _REPORT_TIME = 1.0  # a report that takes longer no longer occupies a handler
 _QUICK_HOOK_TIME = 0.001  # a fetch goes with a report only if the latest call of done took no longer
@@ -38,56 +39,9 @@ _QUICK_HOOK_TIME = 0.001  # a fetch goes with a report only if the latest call o
 T = TypeVar("T")
 
 
-class Postpone(Exception):
-    """Raise it in a handler to get the job again later. That is no failure.
-
-    With group=True, no job of the same group is delivered meanwhile, as after HTTP 429. The queue must have FAIR,
-    ORDERED or a limit for groups; otherwise only the job waits, and the worker logs an error.
-
-    With yield_place=True, the job goes behind those that wait, and does not block its ORDERED group meanwhile.
-    """
-
-    @own_errors()
-    def __init__(self, seconds: Duration, *, group: bool = False, yield_place: bool = False) -> None:
-        seconds = seconds_of(seconds)
-        super().__init__(f"postponed for {seconds} s")
-        if not math.isfinite(seconds):
-            raise InvalidValue(f"a job cannot be postponed for {seconds} s")
-        self.seconds = seconds
-        self.group = group
-        self.yield_place = yield_place
-
-
-class Bury(Exception):
-    """Raise it in a handler to make the job dead: it is kept, but does not come again by itself."""
-
-
-class Fail(Exception):
-    """Raise it in a handler to end the job as failed. Unlike a dead job, it frees its quota and cannot be kicked."""
-
-
-class _Shift:
-    """Whether a worker takes jobs. It is apart from Worker, so that the roster keeps no dropped worker alive."""
-
-    def __init__(self) -> None:
-        self.stopping: Optional[float] = None  # since when
-        self.pid = os.getpid()  # of the process that runs the worker
-        self.fetching = False
-        self.error: Optional[Exception] = None  # of a fetch that went with a report
-
-    def is_open(self) -> bool:
-        return self.fetching and not self.stopping and not self.error and self.pid == os.getpid()
-
-
 def _isolates(handlers: int, runner: Runner) -> bool:
     """Whether suspects run alone now. They do not while a handler waits for a job, which may need this worker."""
     return handlers > 1 and not runner.awaited_jobs
-
-
-def _place(error: BaseException) -> str:
-    """Return where an error was raised."""
-    frames = traceback.extract_tb(error.__traceback__)
-    return f"{os.path.basename(frames[-1].filename)}:{frames[-1].lineno}" if frames else "?"
 
 
 class Worker:
@@ -111,6 +65,9 @@ class Worker:
         finds what earlier ones have left in a threading.local, such as a session of a database.
     time_limit: after how many seconds a job fails, and its cancelled is set. A coroutine gets CancelledError. A
         handler that goes on still counts for handlers, and has succeeded if it returns without having seen that.
+    log_outcomes: whether each run is logged at the level INFO, with its outcome and its duration.
+    on_dead: is called with a job and its error after the job has failed for good in this worker. It does not see jobs
+        that expire, that others bury, or whose last try ends with a crash or an expired lease.
     """
 
     @own_errors()
@@ -119,11 +76,14 @@ class Worker:
         *, handlers: int = 1, stop_time: Duration = 30,
         done: Optional[Callable[[Job, float, Optional[BaseException]], object]] = None,
         held: bool = False, round_robin: bool = False, ack_on_return: bool = False, reuse_threads: bool = False,
-        time_limit: Optional[Duration] = None,
+        time_limit: Optional[Duration] = None, log_outcomes: bool = False,
+        on_dead: Optional[Callable[[Job, BaseException], object]] = None,
     ) -> None:
         time_limit = seconds_of(time_limit)
         if not callable(handle):
             raise InvalidType(f"handle must be a function that takes a job, not {handle!r}")
+        if on_dead is not None and not callable(on_dead):
+            raise InvalidType(f"on_dead must be a function that takes a job and an error, not {on_dead!r}")
         if time_limit is not None and not 0 < time_limit <= threading.TIMEOUT_MAX:
             raise InvalidValue(f"time_limit is a number of seconds above 0, or None for no limit, not {time_limit!r}")
         self._client = client
@@ -131,45 +91,67 @@ class Worker:
         if not self._queues or not all(q and isinstance(q, str) for q in self._queues):
             raise InvalidValue(f"a worker needs the names of its queues, not {queues!r}")
         self._handle = handle
-        self._stop_time = seconds_of(stop_time)
         self._done = done
+        self._on_dead = on_dead
         self._held = held
         self._round_robin = round_robin
         self._ack_on_return = ack_on_return
         self._reuse_threads = reuse_threads
         self._time_limit = time_limit
         self._hook_is_quick = done is None
-        self._shift = _Shift()
-        self._runner = Runner()
+        self._on_start: Optional[Callable[[Entry], None]] = None  # is called just before each handler
+        self._on_end: Optional[Work] = None  # is called after it, before the next job is fetched
+        self._shift = Shift(seconds_of(stop_time))
+        self._runner = Runner(handlers)
         self._isolates = functools.partial(_isolates, handlers, self._runner)
-        self._roster = Roster(handlers, self._isolates, self._shift.is_open)
+        self._roster = Roster(handlers, self._isolates, self._shift)
+        self._watch = Watch(handlers, self._roster, self._shift, self._runner)
         self._leases = Leases(client)
         self._threads = Threads()
         self._acks = Acks(client, self._leases, self._threads)
+        self._endings = Endings(client, self._leases, ack_on_return, log_outcomes)
+        self._endings.finds_deaths = on_dead is not None
 
     def stop(self) -> None:
         """Let run() return. Any thread and any signal handler can call it."""
-        if self._shift.stopping is None:  # no lock: a signal handler may interrupt its owner
-            self._shift.stopping = time.monotonic()
+        self._shift.stop()
 
     def run(self) -> None:
         """Get and do jobs until stop() is called, or SIGTERM or SIGINT comes.
 
-        Then running jobs have stop_time to finish. After that, their cancelled is set, and they
-        have five more seconds to end. An error is raised only if the worker cannot work at all,
-        for example because of a wrong password.
+        Then running jobs have stop_time to finish, or until a further SIGINT. After that, their cancelled is set, and
+        they have five more seconds to end, or one after the SIGINT. An error is raised only if the worker cannot work
+        at all, for example because of a wrong password.
         """
         self._shift.pid = os.getpid()
-        self._shift.fetching = True
-        with stop_on_signals(self.stop):
+        keep_enabled()
+        with stop_on_signals(self._shift.on_signal):
             try:
-                self._fetch_all()
-                if self._shift.error:
-                    raise self._shift.error
+                self._serve()
             finally:
-                self._shift.fetching = False
                 if self._shift.pid == os.getpid():  # under gevent, a fork copies this thread
-                    self._finish()
+                    self._close()
+
+    def _serve(self) -> None:
+        """Take jobs, and return when the last one has ended or gone back."""
+        self._watch.start()
+        self._shift.running = True
+        try:
+            self._fetch_all()
+            if self._shift.error:
+                raise self._shift.error
+        except BaseException:
+            self._shift.stop()
+            raise
+        finally:
+            if self._shift.pid == os.getpid():
+                self._finish()
+
+    def _close(self) -> None:
+        self._watch.close()
+        self._leases.close()
+        self._threads.close()
+        self._runner.close()
 
     def _fetch_all(self) -> None:
         """Wait for jobs for the handlers that have got none with their last report."""
@@ -190,7 +172,7 @@ class Worker:
     def _pause(self, seconds: float) -> None:
         """Wait, but not when the worker stops."""
         end = time.monotonic() + seconds
-        while not self._shift.stopping and time.monotonic() < end:
+        while self._shift.is_open() and time.monotonic() < end:
             time.sleep(min(_PAUSE_STEP, seconds))
 
     def _fetch(self, count: int) -> None:
@@ -227,12 +209,15 @@ class Worker:
         """End a fetch, and keep its jobs. earlier has the jobs that the worker had when the fetch began."""
         try:
             entries = {job: self._keep(job) for job in self._new_jobs(rows, earlier)}
-            suspect = next((job for job in entries if self._isolates() and is_suspect(self._client, job)), None)
+            suspect = next(filter(self._runs_alone, entries), None)
         except BaseException:
             self._roster.admit({}, None, reserved)
             raise
         self._roster.admit(entries, suspect, reserved)
         return entries
+
+    def _runs_alone(self, job: Job) -> bool:
+        return self._isolates() and not self._roster.is_running(job) and is_suspect(self._client, job)
 
     def _new_jobs(self, rows: Any, earlier: Entries) -> List[Job]:
         jobs = jobs_of(rows)
@@ -251,7 +236,10 @@ class Worker:
         assert isinstance(job.cancelled, Cancellation)
         job._client = self._client
         job._leases = self._leases
-        self._leases.keep(job.delivery, job.cancelled.set)
+        if self._ack_on_return:  # a coroutine that sees the cancellation must be able to save its remaining work
+            self._leases.keep(job.delivery, job.cancelled.set)
+        else:
+            self._leases.keep(job.delivery, functools.partial(self._runner.interrupt, job.cancelled))
         return Entry(job.cancelled)
 
     def _start_all(self, entries: Entries) -> None:
@@ -270,7 +258,11 @@ class Worker:
                     self._roster.remove(left)
                 raise
 
+    def _identify(self, job: Job) -> None:
+        """Find out which task a job is. It raises no error."""
+
     def _do(self, job: Job, entry: Entry) -> None:
+        self._identify(job)
         starts = self._roster.await_turn(job, entry)
         if self._shift.pid != os.getpid():  # under gevent, a fork copies this thread
             return
@@ -279,43 +271,71 @@ class Worker:
             return
         entry.busy_until = time.monotonic() + _REPORT_TIME
         try:
-            give_back(self._leases, job.delivery)
+            self._endings.refuse(job, entry.earlier)
         finally:
             self._roster.remove(job)
 
     def _run_handler(self, job: Job, entry: Entry) -> None:
-        start = time.monotonic()
         timer = self._start_timer(job, entry)
-        error = self._runner.call(self._handle, job)
+        if self._on_start:
+            self._on_start(entry)
+        error = self._runner.call(functools.partial(self._handle, job), entry.cancellation)
+        try:
+            if self._on_end:
+                self._on_end()
+            self._end(job, entry, timer, error)
+        finally:
+            if error is not None:
+                clear_frames(error)
+                del error  # its traceback leads back to this frame
+
+    def _end(self, job: Job, entry: Entry, timer: Optional[threading.Timer], error: Optional[BaseException]) -> None:
+        """Report a job whose handler has ended, and call the hooks."""
         end = time.monotonic()
+        seconds = end - entry.started
         if error is None:
             interrupted = entry.cancellation.seen
         else:
-            interrupted = entry.cancellation.is_set() and not isinstance(error, Postpone)
+            interrupted = entry.is_cancelled and not isinstance(error, Postpone)
         with self._roster.changed:
-            given_back = job not in self._roster.entries  # it took too long when the worker stopped
-            entry.handling = False
+            is_reported = job not in self._roster.entries  # it took too long when the worker stopped
+            was_stuck = entry.is_stuck
+            self._roster.end_handler(job, entry)
             entry.busy_until = end + _REPORT_TIME
             entry.succeeded = error is None and not interrupted
         if timer:
             timer.cancel()
         if timer and entry.overrun:
             timer.join()  # until it has reported the failure
-            given_back = True
+            is_reported = True
             error = None if entry.succeeded else entry.overrun
+        if was_stuck or (is_reported and entry.succeeded):
+            log.warning("%s has %s after all, after %.1f s", job._subject,
+                        "succeeded" if entry.succeeded else "ended", seconds)
+        elif entry.succeeded:
+            self._endings.note(job, DONE, seconds)
         if entry.succeeded and self._done is None:
             self._acknowledge(job, entry, functools.partial(self._roster.remove, job))
             return
         try:
-            if entry.succeeded:
-                reported = threading.Event()
-                self._acknowledge(job, entry, reported.set)
-                reported.wait()
-            elif not given_back:
-                self._report(job, error, interrupted)
-            self._call_done(job, entry, end - start, error, interrupted)
+            if entry.succeeded or not is_reported:
+                self._report(job, entry, error, seconds, interrupted)
+            self._call_done(job, entry, seconds, error, interrupted)
         finally:
             self._roster.remove(job)
+
+    def _report(self, job: Job, entry: Entry, error: Optional[BaseException], seconds: float,
+                interrupted: bool) -> None:
+        """Tell the broker how a job has ended, and wait until it has heard that."""
+        if entry.succeeded:
+            reported = threading.Event()
+            self._acknowledge(job, entry, reported.set)
+            reported.wait()
+        elif interrupted or error is None:
+            self._endings.interruption(job, error, seconds)
+        elif self._endings.error(job, error, seconds):
+            entry.busy_until = math.inf
+            self._call_on_dead(job, error)
 
     def _acknowledge(self, job: Job, entry: Entry, then: Work) -> None:
         """Report a success in the background. Ask for the handler's next job too, unless it or done has been slow."""
@@ -334,6 +354,7 @@ class Worker:
         limit = self._time_limit_of(job)
         if limit is None:
             return None
+        entry.deadline = entry.started + limit
         timer = threading.Timer(limit, self._end_overrun, (job, entry, limit))
         timer.name = "disqo-time-limit"
         timer.daemon = True
@@ -350,12 +371,22 @@ class Worker:
                 return
             entry.overrun = TimeoutError(reason)
         was_cancelled = entry.is_cancelled
-        entry.cancellation.set()
-        self._runner.cancel(job)
-        fail(self._client, self._leases, job.delivery, job.tries, reason, job._next_body)
-        if not was_cancelled:
-            log.error("job %s of %s failed at try %d: %s", job.id, job.queue, job.tries + 1, reason,
-                      exc_info=entry.overrun)
+        self._runner.interrupt(entry.cancellation)
+        try:
+            if self._endings.overrun(job, entry, was_cancelled):
+                self._call_on_dead(job, entry.overrun)
+        finally:
+            entry.overrun_reported = True
+
+    def _call_on_dead(self, job: Job, error: BaseException) -> None:
+        if self._on_dead:
+            self._call_hook(f"{job._subject}: on_dead", functools.partial(self._on_dead, job, error))
+
+    def _call_hook(self, name: str, hook: Work) -> None:
+        """Call a function of the application, and log its error."""
+        failure = self._runner.call(hook)
+        if failure is not None:
+            log.error("%s has raised %s", name, describe(failure), exc_info=failure)
 
     def _call_done(self, job: Job, entry: Entry, seconds: float, error: Optional[BaseException],
                    interrupted: bool) -> None:
@@ -366,52 +397,41 @@ class Worker:
         if interrupted and error is None and not self._ack_on_return:
             error = CancelledError("the handler has returned because its job was cancelled")
         start = time.monotonic()
-        failure = self._runner.call(self._done, job, seconds, error)
+        failure = self._runner.call(functools.partial(self._done, job, seconds, error))
         self._hook_is_quick = time.monotonic() - start <= _QUICK_HOOK_TIME
         if failure is not None:
             raise failure
 
-    def _report(self, job: Job, error: Optional[BaseException], interrupted: bool) -> None:
-        """Tell the broker about a job that was interrupted or has raised an error."""
-        if interrupted and error is None and self._ack_on_return:
-            self._leases.finish(job.delivery, "ACKJOB", *result_option(job.delivery, job._result), fenced=True)
-        elif interrupted:
-            give_back(self._leases, job.delivery, job._next_body)
-        elif isinstance(error, Postpone):
-            seconds = max(0, math.ceil(error.seconds))
-            postpone(self._client, self._leases, job.delivery, job.tries, seconds, error.group,
-                     job._next_body, error.yield_place)
-        elif error is not None:
-            reason = reason_of(error)
-            if isinstance(error, Bury):
-                bury(self._leases, job.delivery, reason)
-            elif isinstance(error, Fail):
-                self._leases.finish(job.delivery, "ACKJOB", "FAILED", shorten(reason))
-            else:
-                fail(self._client, self._leases, job.delivery, job.tries, reason, job._next_body)
-            log.error("job %s of %s failed at try %d: %s (%s)", job.id, job.queue, job.tries + 1, describe(error),
-                      _place(error), exc_info=error)
-
     def _finish(self) -> None:
         """Wait for running jobs, and give back those that take too long."""
-        end = (self._shift.stopping or time.monotonic()) + self._stop_time
-        changed = self._roster.changed
+        shift = self._shift
         entries = self._roster.entries
-        with changed:
-            changed.wait_for(lambda: not entries, max(0, end - time.monotonic()))
-            for job, entry in entries.items():
+        with self._roster.changed:
+            self._await_jobs(shift.cut)
+            for entry in entries.values():
                 if entry.handling:
-                    job.cancelled.set()
-            self._runner.cancel()
+                    self._runner.interrupt(entry.cancellation)
+            self._runner.interrupt_hooks()
             self._leases.stop_repeating()
-            changed.wait_for(lambda: not entries, _LAST_TIME)
-            late = [job for job, entry in entries.items() if entry.handling]
-            unreported = [job.delivery for job in late if not entries[job].overrun]
-            for job in late:
-                del entries[job]
-        self._leases.give_back(unreported)
-        with changed:
-            changed.wait_for(lambda: not entries, _REPORT_TIME)
-        self._leases.close()
-        self._threads.close()
-        self._runner.close()
+            cut = time.monotonic()
+            self._await_jobs(lambda: cut + (_HURRIED_TIME if shift.hurried else _LAST_TIME))
+            late = {job: entries.pop(job) for job, entry in entries.copy().items() if entry.handling}
+        unreported = [job for job, entry in late.items() if not entry.overrun]
+        for job in unreported:
+            log.warning("%s has not ended in time, so it goes back to its queue", job._subject)
+            if not late[job].waiting:
+                self._endings.note(job, INTERRUPTED, time.monotonic() - late[job].started)
+        self._leases.give_back([job.delivery for job in unreported])
+        with self._roster.changed:
+            self._roster.changed.wait_for(lambda: not entries, _REPORT_TIME)
+        shift.running = False
+        shift.ended = time.monotonic()
+
+    def _await_jobs(self, deadline: Callable[[], float]) -> None:
+        """Wait until only stuck handlers are left, or until a deadline that a signal may move. It needs the lock."""
+        entries = self._roster.entries.values()
+        while not all(entry.is_stuck and entry.overrun_reported for entry in entries):
+            left = deadline() - time.monotonic()
+            if left <= 0:
+                return
+            self._roster.changed.wait(min(left, _PAUSE_STEP))

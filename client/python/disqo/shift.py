@@ -1,0 +1,77 @@
+"""Whether a worker takes jobs, and when it must have ended."""
+
+import math
+import os
+import signal
+import time
+from typing import Optional
+
+_ECHO_TIME = 0.05  # seconds in which a second signal is taken for the first. Wrappers such as uv forward Ctrl-C.
+_EXIT_TIME = 5.0  # seconds after the last job, for hooks and for the interpreter's exit
+_HURRIED_EXIT_TIME = 2.0
+_OVERTIME = 12.0  # seconds after stop_time at which a worker's process ends, whatever it is waiting for
+_HURRIED_OVERTIME = 5.0
+
+
+class Shift:
+    """The phases of a worker: it takes jobs, may retire, stops, and has ended. Times are time.monotonic().
+
+    It is apart from Worker, so that the roster keeps no dropped worker alive. It has no lock, because a signal handler
+    may interrupt its owner.
+    """
+
+    def __init__(self, stop_time: float) -> None:
+        self.stop_time = stop_time
+        self.pid = os.getpid()  # of the process that runs the worker
+        self.running = False
+        self.error: Optional[Exception] = None  # of a fetch that went with a report
+        self.starts = 0
+        self.starts_max = math.inf
+        self.retiring = ""  # why it takes no more jobs. Those that run have no deadline until it stops.
+        self.stopping: Optional[float] = None  # since when
+        self.signal: Optional[int] = None  # that has stopped it
+        self.hurried: Optional[float] = None  # when Ctrl-C has ended the wait for the running jobs
+        self.ended: Optional[float] = None  # when its last job has ended or gone back
+
+    def is_open(self) -> bool:
+        """Return whether the worker takes jobs."""
+        return self.running and not (self.stopping or self.retiring or self.error) and self.pid == os.getpid()
+
+    def count_start(self) -> None:
+        """Note that a handler is called."""
+        self.starts += 1
+        if self.starts >= self.starts_max:
+            self.retire("tasks")
+
+    def retire(self, reason: str) -> None:
+        """Take no more jobs, and end when the running ones have."""
+        self.retiring = self.retiring or reason
+
+    def stop(self) -> None:
+        """Take no more jobs, and give the running ones stop_time."""
+        self.stopping = self.stopping or time.monotonic()
+
+    def hurry(self) -> None:
+        """Stop without waiting for the running jobs."""
+        self.stop()
+        self.hurried = self.hurried or time.monotonic()
+
+    def on_signal(self, number: int) -> None:
+        """Stop, or hurry after a further SIGINT. Process managers may send SIGTERM more than once."""
+        if self.stopping is None:
+            self.signal = number
+            self.stop()
+        elif number == signal.SIGINT and time.monotonic() > self.stopping + _ECHO_TIME:
+            self.hurry()
+
+    def cut(self) -> float:
+        """Return when the running jobs are cancelled."""
+        return min(self.stopping + self.stop_time, self.hurried or math.inf) if self.stopping else math.inf
+
+    def exit_by(self) -> float:
+        """Return when the process should be gone."""
+        latest = min(self.cut() + _OVERTIME, (self.hurried or math.inf) + _HURRIED_OVERTIME)
+        if self.ended is None:
+            return latest
+        after_jobs = self.ended + (_HURRIED_EXIT_TIME if self.hurried else _EXIT_TIME)
+        return min(latest, max(after_jobs, self.cut() if self.stopping else 0))
