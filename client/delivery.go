@@ -16,6 +16,7 @@ type answer struct {
 	value int64
 	node  *node
 	asked time.Time
+	acted bool // the node itself has replied with more than 0
 }
 
 // tell runs a command for a delivered job, at the node first if that works. Each node has the time limit. The value of the
@@ -31,6 +32,7 @@ func (c *Client) tellBy(ctx context.Context, first *node, limit time.Duration, j
 	err = c.try(ctx, limit, true, first, func(ctx context.Context, n *node) error {
 		a = answer{node: n, asked: time.Now()}
 		a.value, err = send(ctx, n).Int64()
+		a.acted = a.value > 0
 		switch {
 		case err != nil && !hasCode(err, "NOJOB"):
 			return passing(err)
@@ -67,6 +69,7 @@ func parseFields(reply []any) fields {
 
 // show returns the fields of SHOW FULL. LOCAL keeps a broker with "command-scope cluster" from waiting for all nodes.
 func (c *Client) show(ctx context.Context, j *Job) (shown fields, err error) {
+	defer func() { j.noteLastTry(shown) }()
 	err = c.try(ctx, c.answerTime, true, j.node, func(ctx context.Context, n *node) error {
 		reply, err := n.redis.Do(ctx, "SHOW", j.ID, "FULL", "LOCAL").Slice()
 		if hasCode(err, "ERR") { // version 0.4 does not know the word, and does not need it

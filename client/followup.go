@@ -71,9 +71,7 @@ func (c *Client) untilRoom(ctx context.Context, queue string) postponed {
 }
 
 // lacksRoom reports whether a handler has returned noRoom without deciding to end its job.
-func lacksRoom(err error) bool {
-	return errors.As(err, new(noRoom)) && !errors.As(err, new(*buried)) && !errors.As(err, new(*failedForGood))
-}
+func lacksRoom(err error) bool { return errors.As(err, new(noRoom)) && !endsJob(err) }
 
 // persist prepares a follow-up to be repeated, if a handler adds it. The returned context outlasts the handler's lease, which any
 // long outage ends.

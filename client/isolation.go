@@ -12,7 +12,7 @@ const isolationMax = 10 * time.Minute
 // isolation lets a suspect, a job that may have killed a worker, run alone. If it does so again, no other job loses a try.
 type isolation struct {
 	mu      sync.Mutex
-	active  int                // handlers that fetch, run or report a job
+	active  int                // handlers that fetch, run or report a job, except those past their time limit
 	waits   int                // calls of Wait and WaitResult, during which no job is isolated
 	over    chan struct{}      // closed when the suspect has ended; nil: there is none
 	drained context.CancelFunc // tells the suspect that its handler is the only active one
@@ -129,8 +129,7 @@ func (c *Client) isSuspect(ctx context.Context, j *Job) bool {
 	case j.expiries == 0:
 		return false
 	}
-	shown, err := c.show(ctx, j)
-	most := int(shown.numbers["max-tries"])
-	lastTry := most > 0 && most <= j.Tries+1
+	_, err := c.show(ctx, j)
+	lastTry, _ := j.knownLastTry()
 	return err != nil || lastTry
 }

@@ -23,6 +23,8 @@ type Job struct {
 	lease  *lease
 	limit  timeLimit
 
+	execution *execution // nil: a test has made the job
+
 	expiries int // leases that ran out
 	crashes  int // connections that closed while they held the job
 
@@ -94,6 +96,7 @@ func parseJob(row any) *Job {
 
 // Handler does a job. The job is done if the error is nil. Otherwise it comes again, as its BACKOFF and MAXTRIES say.
 // Without a BACKOFF it waits for 0, 1, 2, 4 ... and at most 300 seconds.
+// [RetryAfter] sets another wait.
 // With [Bury] it is dead at once, and with [Fail] it ends as a failure. With [Postpone] or [Yield] it comes later, which is no failure.
 // ctx ends when the worker has lost the job, or must stop. A handler that stops early must return an error, such as ctx.Err():
 // the job then goes back without using up a try. After a lost lease, nil ends the job only if the handler has not watched ctx.
@@ -131,6 +134,25 @@ type failedForGood struct{ error }
 
 func (f *failedForGood) Unwrap() error { return f.error }
 
+// RetryAfter returns an error that fails this try with err, and lets the job come again after this time instead of its back-off. On its
+// last try, the job is dead. A time of 0, and a TTL that would end first, are treated as with [Postpone].
+func RetryAfter(d time.Duration, err error) error {
+	if err == nil {
+		err = errors.New("retry requested")
+	}
+	return &retryAfter{err, min(d, longestRetry)}
+}
+
+// longestRetry is a delay that the broker still takes.
+const longestRetry = 100 * 365 * 24 * time.Hour
+
+type retryAfter struct {
+	error
+	wait time.Duration
+}
+
+func (r *retryAfter) Unwrap() error { return r.error }
+
 // Postpone returns an error that lets the job come again after this time. It uses up none of MaxTries. Each handler can
 // postpone by 0 once a second; further jobs wait for a second. If the job's TTL would end first, it is extended; with
 // version 0.3, a new job replaces it. A TTL of less than a day is taken as a deadline instead: then the job is dead.
@@ -151,12 +173,12 @@ type postponed struct {
 	option string // restGroup, yieldPlace or none
 }
 
-// options returns the options of its NACK, with some more.
-func (p postponed) options(more ...any) []any {
-	if p.option == "" {
-		return more
+// verdict returns its NACK, with some more options.
+func (p postponed) verdict(options ...any) verdict {
+	if p.option != "" {
+		options = append([]any{p.option}, options...)
 	}
-	return append([]any{p.option}, more...)
+	return verdict{command: "NACK", options: options, outcome: deferred}
 }
 
 func (p postponed) Error() string { return "postponed for " + p.wait.String() }

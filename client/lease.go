@@ -11,7 +11,7 @@ import (
 // comes soon, and the next ones after a third of the time at the latest.
 type lease struct {
 	c      *Client
-	job    *Job
+	job    *Job            // nil once the beats have ended: the runtime may keep their stopped timer
 	ctx    context.Context // of the handler
 	cancel context.CancelCauseFunc
 
@@ -27,6 +27,7 @@ type lease struct {
 	due      time.Time   // of the next beat, unless a new text of progress brings it forward
 	progress progress
 	stopped  bool
+	endedAt  time.Time // when end was first called
 	beating  sync.WaitGroup
 }
 
@@ -47,6 +48,29 @@ func keepLease(ctx context.Context, c *Client, j *Job) *lease {
 	}
 	return l
 }
+
+// end cancels the handler.
+func (l *lease) end(cause error) {
+	l.mu.Lock()
+	if l.endedAt.IsZero() {
+		l.endedAt = time.Now()
+	}
+	l.mu.Unlock()
+	l.cancel(cause)
+}
+
+// sinceEnd returns how long ago the handler was cancelled, or 0.
+func (l *lease) sinceEnd() time.Duration {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if l.endedAt.IsZero() {
+		return 0
+	}
+	return time.Since(l.endedAt)
+}
+
+// isLost reports whether the handler was cancelled because the job was, or because another worker may have it.
+func (l *lease) isLost() bool { return errors.Is(context.Cause(l.ctx), ErrLeaseLost) }
 
 // beat sends WORKING, and plans the next one. It goes on after the context of the handler has ended because the worker
 // stops: the handler may still run.
@@ -81,7 +105,7 @@ func (l *lease) beat() {
 		l.again = 0
 		l.beatAfter(min(l.retry/beatParts, longestBeat))
 	case err == nil, errors.Is(err, errElsewhere), left <= 0:
-		l.cancel(ErrLeaseLost)
+		l.end(ErrLeaseLost)
 	default:
 		l.again = min(max(beatAgain, 2*l.again), l.retry/beatParts, time.Second)
 		l.beatAfter(min(l.again, left))
@@ -130,5 +154,8 @@ func (l *lease) stop() (first *node, until time.Time) {
 	l.mu.Unlock()
 	l.beating.Wait()
 	l.cancel(nil) // the context of the worker would keep this one for ever
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.job = nil
 	return l.node, l.until
 }

@@ -26,9 +26,9 @@ type notReady struct{ error }
 
 func (n *notReady) Unwrap() error { return n.error }
 
-// awaitDeploy is the outcome of a job whose handler has returned NotReady.
-func (h *handler) awaitDeploy(ctx context.Context, j *Job, err error) (command string, options []any) {
-	if j.ttl() >= usualTTL {
+// awaitDeploy is the verdict for a job whose handler has returned NotReady.
+func (h *handler) awaitDeploy(ctx context.Context, j *Job, err error) verdict {
+	if !j.hasDeadline() {
 		j.revision.ttl = max(j.revision.ttl, usualTTL)
 	}
 	wait := unknownWait
@@ -40,6 +40,7 @@ func (h *handler) awaitDeploy(ctx context.Context, j *Job, err error) (command s
 	if wait > deployTime {
 		return h.fail(ctx, j, err)
 	}
-	h.log.Warn("disqo: a job is given back, because this worker cannot run it", "id", j.ID, "queue", j.Queue, "error", err)
-	return "NACK", []any{"REASON", reasonOf(err), "FREE", "DELAY", whole(min(max(wait, firstBackoff), longestBackoff))}
+	h.logFor(j).Warn("disqo: a job is given back, because this worker cannot run it", "error", err)
+	delay := whole(min(max(wait, firstBackoff), longestBackoff))
+	return verdict{command: "NACK", options: []any{"REASON", reasonOf(err), "FREE", "DELAY", delay}, outcome: deferred}
 }

@@ -81,7 +81,8 @@ func (l *lease) progressOption() []any {
 // muteProgress leaves the text out for a while, because a node has refused it with err.
 func (l *lease) muteProgress(err error) {
 	l.c.warnProgress.Do(func() {
-		l.c.log().Warn("disqo: leases are renewed without their progress; upgrade the nodes of version 0.5", "id", l.job.ID, "error", err)
+		log := l.job.execution.handler.logFor(l.job)
+		log.Warn("disqo: leases are renewed without their progress; upgrade the nodes of version 0.5", "error", err)
 	})
 	l.mu.Lock()
 	defer l.mu.Unlock()

@@ -18,9 +18,8 @@ const (
 
 // report tells the broker how a job has ended.
 type report struct {
+	verdict
 	job      *Job
-	command  string
-	options  []any
 	revision revision
 	success  bool      // it goes without the token, so it counts however late it is
 	first    *node     // to ask
@@ -28,12 +27,13 @@ type report struct {
 
 	fetches bool // the first attempt also asks for the next job of the handler
 	next    *Job // the job that it has brought; nil: none
+
+	accepted bool // a node has replied that the report has had its effect
 }
 
 // backlog has the reports that a worker repeats in the background.
 type backlog struct {
 	slots     chan struct{}
-	repeating sync.WaitGroup
 	succeeded sync.Map // IDs of finished jobs, which must not run again if they arrive before their report gets through
 }
 
@@ -42,20 +42,23 @@ func (h *handler) report(r *report) {
 	err := h.send(context.Background(), r)
 	if err == nil {
 		r.job.release()
+		h.afterReport(r)
 		return
 	}
+	id := r.job.ID
 	if r.success {
-		h.backlog.succeeded.Store(r.job.ID, nil)
+		h.backlog.succeeded.Store(id, nil)
 	}
 	h.backlog.slots <- struct{}{}
 	pending, done := context.WithCancel(h.handling)
-	h.backlog.repeating.Go(func() {
+	h.spawn(func() {
 		defer done()
 		h.repeat(h.handling, r, err)
 		r.job.release()
+		h.afterReport(r)
 		<-h.backlog.slots
 		if r.success { // a delivery may still be on its way
-			time.AfterFunc(h.w.Client.answerTime, func() { h.backlog.succeeded.Delete(r.job.ID) })
+			time.AfterFunc(h.w.Client.answerTime, func() { h.backlog.succeeded.Delete(id) })
 		}
 	})
 	if r.next == nil { // otherwise that job would wait
@@ -92,8 +95,11 @@ func (h *handler) send(ctx context.Context, r *report) error {
 	})
 	switch {
 	case err == nil, errors.Is(err, errElsewhere):
+		// The reply to NACK or BURY for a job with RETRY 0 is always 0, but no other worker can have that job.
+		alwaysZero := !j.retries() && r.command != "ACKJOB"
+		r.accepted = changed.acted || alwaysZero
 		if changed.value == 0 && j.retries() {
-			h.log.Warn("disqo: another worker may have the job by now, or it was cancelled", "id", j.ID, "command", r.command)
+			h.logFor(j).Warn("disqo: another worker may have the job by now, or it was cancelled", "command", r.command)
 		}
 	case h.simplify(r, err):
 		return h.send(ctx, r)
@@ -128,7 +134,7 @@ func (h *handler) sendTo(ctx context.Context, n *node, r *report, words []any) *
 // simplify removes the part of a report that an older or full node may have refused, and reports whether there was one.
 func (h *handler) simplify(r *report, err error) bool {
 	begins := func(option string) bool { return len(r.options) > 0 && r.options[0] == option }
-	log := h.log.With("id", r.job.ID, "queue", r.job.Queue, "error", err)
+	log := h.logFor(r.job).With("error", err)
 	unrevised := len(r.revision.options(r.command)) > 0 && refusesRevision(err)
 	switch short := withShortReason(r.options, err); {
 	case begins("RESULT") && (isRefusal(err) || isFull(err)):
@@ -137,7 +143,7 @@ func (h *handler) simplify(r *report, err error) bool {
 	case short != nil:
 		r.options = short
 	case unrevised && r.revision.instead != nil:
-		r.command, r.options = r.revision.instead()
+		r.verdict = r.revision.instead()
 		r.revision = revision{}
 	case unrevised:
 		log.Error("disqo: a job is given back without its new body and TTL")
@@ -160,5 +166,5 @@ func (h *handler) simplify(r *report, err error) bool {
 }
 
 func (h *handler) logUnheard(r *report, err error) {
-	h.log.Error("disqo: the broker did not hear how a job ended, so it comes again", "id", r.job.ID, "command", r.command, "error", err)
+	h.logFor(r.job).Error("disqo: the broker did not hear how a job ended, so it comes again", "command", r.command, "error", err)
 }

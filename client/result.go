@@ -106,5 +106,5 @@ func (h *handler) dropResult(j *Job, err error) {
 	if hasCode(err, "BADID") { // it takes the word RESULT for an id
 		err = fmt.Errorf("a node of version 0.2 takes no results: %w", err)
 	}
-	h.log.Error("disqo: a job is acknowledged without its result", "id", j.ID, "queue", j.Queue, "error", err)
+	h.logFor(j).Error("disqo: a job is acknowledged without its result", "error", err)
 }

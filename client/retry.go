@@ -20,8 +20,8 @@ type revision struct {
 	body []byte // nil: it stays
 	ttl  time.Duration
 
-	// instead returns the outcome in case the broker refuses the revision. If it is nil, the job is given back unchanged.
-	instead func() (command string, options []any)
+	// instead returns the verdict in case the broker refuses the revision. If it is nil, the job is given back unchanged.
+	instead func() verdict
 }
 
 // options returns the options that a command gets for the revision.

@@ -14,46 +14,58 @@ var ErrTimeLimit = errors.New("the handler exceeded its time limit")
 
 // timeLimit fails a job although its handler still runs.
 type timeLimit struct {
-	handler *handler    // nil: a test has made the job
 	timer   *time.Timer // nil: there is no limit
-	failure chan error  // gets one value if the timer fires
+	failure chan error  // gets one value if the timer fires, after the report; nil: the job was lost before
 }
 
 // LimitTime gives the handler this much time from now, in place of the TimeLimit of its [Worker]. 0 means no limit. Call it from the
 // handler's own goroutine. It has no effect once a limit has been exceeded.
 func (j *Job) LimitTime(d time.Duration) {
-	limit := &j.limit
-	exceeded := limit.timer != nil && !limit.timer.Stop()
-	if exceeded || limit.handler == nil {
+	e := j.execution
+	if exceeded := j.limit.stop(); exceeded || e == nil {
 		return
 	}
-	limit.timer = nil
+	j.limit = timeLimit{}
 	if d > 0 {
-		limit.failure = make(chan error, 1)
-		limit.timer = time.AfterFunc(d, func() { limit.failure <- limit.handler.failOverdue(j, d) })
+		failure := make(chan error, 1)
+		j.limit = timeLimit{time.AfterFunc(d, func() { failure <- e.failOverdue(d) }), failure}
 	}
 }
 
-// end is called when the handler has returned. If the job has failed at its limit, end waits for the report and returns its error; the
-// lease has been stopped then.
-func (t *timeLimit) end() error {
-	if t.timer == nil || t.timer.Stop() {
-		return nil
-	}
-	return <-t.failure
-}
+// stop ends the limit, and reports whether it has been exceeded.
+func (t *timeLimit) stop() (exceeded bool) { return t.timer != nil && !t.timer.Stop() }
 
 // failOverdue runs beside the handler, so it must not read what that may set, such as a new body.
-func (h *handler) failOverdue(j *Job, limit time.Duration) error {
-	l := j.lease
-	l.cancel(ErrTimeLimit)
-	if errors.Is(context.Cause(l.ctx), ErrLeaseLost) { // the job was cancelled, or its expired lease has counted as a try
+func (e *execution) failOverdue(limit time.Duration) error {
+	j, lost := e.exceed()
+	if j == nil {
 		return nil
 	}
+	h := e.handler
+	defer h.goroutineEnded()
+	defer e.leaveIsolation() // or a handler that hangs would hold up all others
+	if lost {                // the job was cancelled, or its expired lease has counted as a try
+		h.count(j, interrupted, time.Since(e.began))
+		return nil
+	}
+	h.count(j, failed, time.Since(e.began))
 	err := fmt.Errorf("%w of %s s", ErrTimeLimit, strconv.FormatFloat(limit.Seconds(), 'f', -1, 64))
-	command, options := h.fail(context.WithoutCancel(h.handling), j, err)
-	first, until := l.stop()
-	h.report(&report{job: j, command: command, options: options, first: first, until: until})
+	v := h.fail(context.WithoutCancel(h.handling), j, err)
+	first, until := j.lease.stop()
+	h.report(&report{job: j, verdict: v, first: first, until: until})
+	return err
+}
+
+// concludeLate reports what is left to say when a handler has returned err after its time limit. It returns the error for Done.
+func (h *handler) concludeLate(j *Job, err error, finished bool) error {
+	switch failure := <-j.limit.failure; {
+	case failure == nil:
+		h.report(h.prepareReport(j, err, finished))
+	case finished:
+		h.reportLateSuccess(j)
+	default:
+		return failure
+	}
 	return err
 }
 
@@ -62,5 +74,5 @@ func (h *handler) reportLateSuccess(j *Job) {
 	late := *j
 	late.hold = nil // the report of the failure releases it
 	first, until := j.lease.stop()
-	h.report(&report{job: &late, command: "ACKJOB", options: h.resultOption(j), success: true, first: first, until: until})
+	h.report(&report{job: &late, verdict: h.succeed(j), success: true, first: first, until: until})
 }

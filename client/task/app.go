@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/disqo/disqo/client"
+	"github.com/disqo/disqo/client/internal/taskname"
 )
 
 // App enqueues tasks, and runs those that are registered with it. Set its fields and register the tasks before the first use. After
@@ -68,10 +69,11 @@ func (a *App) run(ctx context.Context, j *client.Job) error {
 	if err != nil {
 		return client.NotReady(fmt.Errorf("the body is not a task: %w", err))
 	}
+	t, known := a.tasks[m.Task]
+	taskname.Set(j, m.Task, known || m.Task == batchTask)
 	if m.Task == batchTask {
 		return a.advanceBatch(ctx, j, m.Args)
 	}
-	t, known := a.tasks[m.Task]
 	if !known {
 		return client.NotReady(fmt.Errorf("task %q is not registered with this worker", m.Task))
 	}

@@ -6,7 +6,7 @@
 //	SendReceipt.Enqueue(ctx, app, Receipt{Order: 7}) // in a producer
 //
 //	SendReceipt.Register(app, sendReceipt) // in a worker
-//	app.Worker().Run(ctx)
+//	app.Worker().RunUntilSignal(ctx)
 //
 // It is a layer on package client, and follows docs/reference/tasks.md. To read the code, start with task.go for the way to the broker,
 // and with app.go for the way back.

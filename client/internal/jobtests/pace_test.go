@@ -23,6 +23,21 @@ func init() {
 	pace.Ping = 20 * time.Millisecond
 }
 
+// Handlers are stuck soon. A stop abandons no handler, however slow the machine is, unless the test calls abandonSoon.
+func init() {
+	pace.Stuck = 50 * time.Millisecond
+	pace.Reminder = 50 * time.Millisecond
+	pace.Hurry = 50 * time.Millisecond
+	pace.Grace = 2 * testTimeout
+}
+
+// abandonSoon shortens the wait for cancelled handlers. The test must not be parallel.
+func abandonSoon(t *testing.T) {
+	usual := pace.Grace
+	pace.Grace = 20 * time.Millisecond
+	t.Cleanup(func() { pace.Grace = usual })
+}
+
 // discoverAlways lets clients ask for the other nodes after each call. The test must not be parallel.
 func discoverAlways(t *testing.T) {
 	usual := pace.Discovery

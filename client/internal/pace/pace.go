@@ -18,4 +18,16 @@ var (
 
 	// Settings is after how long the settings of a queue are read again.
 	Settings = 5 * time.Second
+
+	// Stuck is how long after its time limit a handler counts as stuck.
+	Stuck = 5 * time.Second
+
+	// Reminder is how often a worker repeats that handlers are stuck.
+	Reminder = time.Minute
+
+	// Grace is how long a stop waits for the handlers that it has cancelled.
+	Grace = 5 * time.Second
+
+	// Hurry is the same after a second Ctrl-C.
+	Hurry = time.Second
 )
