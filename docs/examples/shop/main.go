@@ -49,5 +49,5 @@ func run(ctx context.Context, addr string) error {
 	worker := shop.Worker()
 	worker.StopTime = time.Second              // Ctrl-C does not wait for a long report
 	worker.Log = slog.New(slog.DiscardHandler) // the dashboard shows the failures
-	return worker.Run(ctx)
+	return worker.RunUntilSignal(ctx)
 }
