@@ -15,9 +15,10 @@
 // answer is "ok" and the result as JSON, in which nothing is null, or a failure as above. Frameworks get no such lines.
 // The call "state" returns that field of "show" for "id". Go has no such method.
 //
-// With "work", the driver is a worker. It exits with 0 after SIGTERM, and with another code if it gives up. A job's body
-// is "ACTION NAME". The handler appends "start NAME" to the file notes, does the action, and appends "done NAME". Some
-// actions wait at a gate, which opens when the file open-NAME exists. They ignore cancellation meanwhile.
+// With "work", the driver is a worker. It exits with 0 after SIGTERM or SIGINT, even if a handler still runs, and with
+// another code if it gives up. A job's body is "ACTION NAME". The handler appends "start NAME" to the file notes, does
+// the action, and appends "done NAME". Some actions wait at a gate, which opens when the file open-NAME exists. They
+// ignore cancellation meanwhile.
 //
 //	ok        Do nothing.
 //	sleep     Sleep for a few milliseconds.

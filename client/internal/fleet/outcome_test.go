@@ -38,11 +38,10 @@ func TestCoroutine(t *testing.T) {
 
 func TestCancelledJobGoesBack(t *testing.T) {
 	t.Parallel()
-	newScenario(t, languages, startNode(t)).step("stop", func(t *testing.T, a *app) {
+	newScenario(t, languages, startNode(t)).step("stop", func(_ *testing.T, a *app) {
 		a.StopTime = 1
 		a.stop(a.begin("cancel"))
-		until(t, "the job is queued", func() bool { return len(a.jobs("STATE", "queued")) == 1 })
-		require.EqualValues(t, 0, a.field(a.jobs()[0], "tries"))
+		a.awaitGivenBack()
 	})
 }
 

@@ -95,5 +95,5 @@ if (process.argv[2] === 'add') {
   produce();
 } else {
   const options = { concurrency: fleet.handlers, roundRobin: fleet.round_robin, stopTime: fleet.stop_time, timeLimit: fleet.time_limit };
-  new Worker(client, fleet.queues, handle, options).run();
+  new Worker(client, fleet.queues, handle, options).run().then(() => process.exit()); // a handler may still wait at its gate
 }

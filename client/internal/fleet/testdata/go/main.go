@@ -10,7 +10,6 @@ import (
 	"fmt"
 	"log"
 	"os"
-	"os/signal"
 	"strings"
 	"syscall"
 	"time"
@@ -48,13 +47,11 @@ func main() {
 		produce(c, s)
 		return
 	}
-	ctx, stop := signal.NotifyContext(context.Background(), syscall.SIGTERM)
-	defer stop()
 	w := client.Worker{
 		Client: c, Queues: s.Queues, RoundRobin: s.RoundRobin, Handlers: s.Handlers, Handle: handle,
 		StopTime: seconds(s.StopTime), TimeLimit: seconds(s.TimeLimit),
 	}
-	check(w.Run(ctx))
+	check(w.RunUntilSignal(context.Background()))
 }
 
 // request is a line of the input.
