@@ -5,7 +5,7 @@ import { Reader, Reply, Word, Writer } from './resp';
 import { now } from './time';
 
 const CALLS_MAX = 1 << 20; // that wait for their replies
-const IDLE_MAX_MS = 30_000; // so a client that is no longer used closes its connections
+const IDLE_MAX_MS = 30_000; // so a client that is no longer used closes its connections, before a gateway forgets them
 const STALE_MS = 100; // after this silence, a close by the other side may be waiting to be read
 const BLOCKED_MS = 250; // if a timer is so late, the event loop was blocked
 
@@ -52,6 +52,8 @@ export class Connection {
   private unsent = 0;
 
   private since = now(); // the last reply, or the write that ended a silence
+  private usedAt = now(); // the last write or reply; unlike `since`, a blocked event loop does not move it
+  private usedAtWall = Date.now(); // the same by the clock that goes on while a machine is suspended
   private timer?: NodeJS.Timeout;
   private timerAt = Infinity;
   private extended = false; // the present deadline, because of a blocked event loop
@@ -75,7 +77,7 @@ export class Connection {
 
   /** Reports whether new commands may be sent. */
   get usable(): boolean {
-    return this.state !== 'closed' && !this.retired;
+    return this.state !== 'closed' && !this.retired && !this.mayBeForgotten();
   }
 
   /** Sends a command. Its time limit begins when the commands before it have been answered. */
@@ -115,6 +117,20 @@ export class Connection {
     this.close(() => error);
   }
 
+  /** No timer fires while the process is frozen, so the clocks must say whether the connection has been silent for too long. */
+  private mayBeForgotten(): boolean {
+    if (this.unsent > 0 && this.state === 'ready') { // an earlier command of this turn has asked
+      return false;
+    }
+    const limitMs = Math.max(IDLE_MAX_MS, this.first?.limitMs ?? 0);
+    return now() - this.usedAt > limitMs || Date.now() - this.usedAtWall > limitMs;
+  }
+
+  private markUsed(): void {
+    this.usedAt = now();
+    this.usedAtWall = Date.now();
+  }
+
   /** After a silence, the event loop first reads the socket once more. If that was closed, the commands are known not to have run. */
   private planFlush(): void {
     const mayBeClosed = this.sent === 0 && now() - this.since > STALE_MS;
@@ -135,6 +151,7 @@ export class Connection {
   }
 
   private write(writer: Writer): void {
+    this.markUsed();
     this.socket.cork();
     for (const part of writer.take()) {
       this.socket.write(part);
@@ -144,6 +161,9 @@ export class Connection {
 
   private read(chunk: Buffer): void {
     const awaited = this.sent;
+    if (!this.mayBeForgotten()) { // otherwise the chunk has waited here through a freeze
+      this.markUsed();
+    }
     try {
       this.reader.feed(chunk);
     } catch (error) {

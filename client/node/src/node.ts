@@ -40,6 +40,7 @@ export class Node {
     const lanes = this.lanes[purpose];
     const index = laneOf(queue);
     if (!lanes[index]?.usable) {
+      lanes[index]?.retire();
       lanes[index] = this.dial(limitMs);
     }
     return lanes[index].send(words, limitMs);
@@ -51,6 +52,7 @@ export class Node {
       if (spare.usable) {
         return spare;
       }
+      spare.retire();
     }
     return this.dial(ANSWER_MS);
   }
