@@ -1,33 +1,50 @@
 import { types } from 'node:util';
 
 import type { FollowUpOptions } from './add-options';
-import { bytes, timerSpan } from './checks';
 import type { Client } from './client';
+import type { DeadHook } from './dead-hook';
 import type { Delivery } from './delivery';
 import type { DoneHook } from './done-hook';
 import { CancelledError } from './errors';
 import { addFollowUp, followUpOptions } from './follow-up';
+import type { HandlerCall, Handlers } from './handlers';
 import { isolation } from './isolation';
 import type { Handler, Job } from './job';
 import type { Judge } from './judge';
 import { Lease } from './lease';
-import type { Log } from './log';
+import { labelOf, Log } from './log';
+import type { Metrics, RunOutcome } from './metrics';
 import type { Piggyback } from './piggyback';
 import { Report, Reporter, wordsOf } from './reporter';
+import { RunningJob } from './running-job';
 import { now, sharedController } from './time';
+import { timing } from './timing';
+import { Postpone } from './verdicts';
+
+/** What a worker keeps from one run to the next. */
+export interface WorkerSetup {
+  readonly client: Client;
+  readonly log: Required<Log>;
+  readonly handler: Handler;
+  readonly handlers: Handlers;
+  readonly metrics: Metrics;
+  /** Returns the task that a body names, for the log lines about a job that no handler has read. */
+  readonly taskOf?: (body: Buffer) => string | undefined;
+}
 
 /** What the attempts of a running worker share. */
-export interface WorkerState {
-  readonly client: Client;
-  readonly log: Log;
+export interface WorkerState extends WorkerSetup {
   readonly judge: Judge;
   readonly reporter: Reporter;
   readonly piggyback: Piggyback;
-  readonly handler: Handler;
   readonly timeLimit: number;
+  readonly logOutcomes: boolean;
   readonly done?: DoneHook;
+  readonly onDead?: DeadHook;
   /** Aborts when the worker begins to stop. */
   readonly stopping: AbortSignal;
+  /** Is called when the handler of an attempt has become stuck. */
+  onStuck(attempt: Attempt): void;
 }
 
 /** The job that a report has brought for its handler. It must start at once, even if that report has to be repeated. */
@@ -47,13 +64,20 @@ export class Attempt {
   private controller?: AbortController; // made when the handler reads its signal, which most never do
   private followUps?: AbortController; // ends their repetitions; a lost lease does not, because any long outage causes one
   private givesUp = false; // on follow-ups
-  private running = false;
-  private limitTimer?: NodeJS.Timeout;
-  private overdue?: Promise<void>; // the report of the failure at the time limit
+  private running?: { job: Job; call: HandlerCall }; // while the handler runs
+  private limitTimer?: NodeJS.Timeout; // until the time limit, and then until the handler is stuck
+  private earlyReport?: Promise<void>; // set if the run has got its outcome before the handler ended: at the time limit, or in a stop
+  private inIsolation = true; // suspects wait for this job
+  private endIsolation?: () => void; // if it is a suspect itself
 
   constructor(private readonly worker: WorkerState, readonly delivery: Delivery) {
+    isolation.enter();
     this.lease = new Lease(worker.client.nodes, delivery, () =>
       this.cancel(new CancelledError('LEASELOST', 'the job was cancelled, or another worker may have it')));
+  }
+
+  get stuck(): boolean {
+    return this.running !== undefined && this.worker.handlers.stuck.has(this.running.call);
   }
 
   get signal(): AbortSignal {
@@ -66,21 +90,31 @@ export class Attempt {
     return this.controller.signal;
   }
 
-  /** Runs the job, or gives it back. The job has entered the isolation. */
+  /** Runs the job, or gives it back. Call `leaveIsolation` afterwards. */
   async run(): Promise<Handover | undefined> {
     const { delivery, worker } = this;
-    const suspect = delivery.expiries + delivery.crashes > 0 && await worker.judge.isSuspect(delivery);
+    const mayBeSuspect = delivery.expiries + delivery.crashes > 0 && !worker.handlers.runs(delivery);
+    const suspect = mayBeSuspect && await worker.judge.isSuspect(delivery);
     const admitted = isolation.open;
-    const endIsolation = suspect && admitted ? await isolation.isolate(worker.stopping) : undefined;
-    try {
-      const mayStart = admitted && !worker.stopping.aborted && !this.cancellation;
-      if (mayStart || !delivery.retries) { // nobody else would get a job with RETRY 0
-        return await this.handle();
-      }
-      await this.report({ verb: 'NACK', free: true });
-      return undefined;
-    } finally {
-      endIsolation?.();
+    this.endIsolation = suspect && admitted ? await isolation.isolate(worker.stopping) : undefined;
+    if (!delivery.retries) { // nobody else would get a job with RETRY 0
+      return this.handle();
+    }
+    const delay = worker.handlers.turnAway(delivery);
+    if (delay === undefined && admitted && !worker.stopping.aborted && !this.cancellation) {
+      return this.handle();
+    }
+    delivery.task = worker.taskOf?.(delivery.body);
+    await this.report({ verb: 'NACK', free: true, delay });
+    return undefined;
+  }
+
+  /** From now on, no suspect waits for this job, and no job waits for it as a suspect. Only the first call counts. */
+  leaveIsolation(): void {
+    if (this.inIsolation) {
+      this.inIsolation = false;
+      this.endIsolation?.();
+      isolation.leave();
     }
   }
 
@@ -90,21 +124,42 @@ export class Attempt {
     }
     if (!this.cancellation) {
       this.cancellation = reason;
+      if (this.running) {
+        this.running.call.cancelledAt = now();
+      }
       this.controller?.abort(reason);
     }
   }
 
-  /** Stops everything that would keep the process alive for a handler that does not end. */
-  abandon(): void {
+  /**
+   * Gives up on a cancelled handler, since nothing can end one that ignores its signal. The job goes back, unless it has failed at its
+   * time limit. It returns the end of that report, or undefined if no handler is running.
+   */
+  abandon(): Promise<void> | undefined {
+    if (!this.running) {
+      return undefined;
+    }
+    const { delivery, worker } = this;
+    const fate = delivery.retries && !this.earlyReport ? ', and gives the job back' : '';
+    worker.log.warn(`the worker stops without waiting for the handler of ${labelOf(delivery)}${fate}`);
     clearTimeout(this.limitTimer);
-    void this.lease.stop();
+    if (!this.earlyReport) {
+      this.record('interrupted', secondsOf(this.running.call));
+      this.earlyReport = this.report({ verb: 'NACK', free: true });
+    }
+    return this.earlyReport;
   }
 
   limitTime(seconds: number): void {
-    if (this.running && !this.overdue) {
+    const { running } = this;
+    if (running && !this.earlyReport) {
       clearTimeout(this.limitTimer);
-      this.limitTimer = seconds > 0 ? setTimeout(() => this.exceed(seconds), 1000 * seconds) : undefined;
+      this.limitTimer = seconds > 0 ? setTimeout(() => this.exceed(running.job, running.call, seconds), 1000 * seconds) : undefined;
     }
+  }
+
+  isLastTry(): Promise<boolean> {
+    return this.worker.judge.isLastTry(this.delivery);
   }
 
   add(queue: string, body: Buffer | string, options: FollowUpOptions): Promise<string> {
@@ -118,10 +173,10 @@ export class Attempt {
   private async handle(): Promise<Handover | undefined> {
     const { delivery, worker } = this;
     const job = new RunningJob(this);
-    const began = now();
+    const call = worker.handlers.begin(delivery);
     let finished = false;
     let error: unknown;
-    this.running = true;
+    this.running = { job, call };
     this.limitTime(worker.timeLimit);
     try {
       const { handler } = worker;
@@ -133,35 +188,69 @@ export class Attempt {
     } catch (thrown) {
       error = thrown ?? new Error(`the handler has thrown ${thrown}`);
     }
-    const seconds = (now() - began) / 1000;
-    this.running = false;
+    const seconds = secondsOf(call);
+    this.running = undefined;
+    worker.handlers.end(call);
     clearTimeout(this.limitTimer);
     this.endFollowUps();
-    if (this.overdue) {
-      await this.overdue;
-    }
     let handover: Handover | undefined;
-    if (finished) {
+    if (this.earlyReport) {
+      await this.earlyReport;
+      if (finished) { // without a fetch, which no suspect would wait for
+        await this.report(worker.judge.success(delivery, this.result));
+      } else {
+        error = this.cancellation;
+      }
+    } else if (finished) {
+      this.record('done', seconds);
       handover = await this.reportAndFetch(worker.judge.success(delivery, this.result));
-    } else if (this.overdue) {
-      error = this.cancellation;
     } else {
-      const report = await worker.judge.unfinished(delivery, error, this.cancellation);
-      handover = await this.reportAndFetch(report.verb === 'NACK' ? { ...report, body: this.nextBody } : report);
+      handover = await this.reportAndFetch(await this.unfinished(job, error, seconds));
     }
     worker.done?.call(job, seconds, error);
     return handover;
   }
 
-  /** Fails the job although its handler still runs. */
-  private exceed(seconds: number): void {
-    if (this.cancellation?.code === 'LEASELOST') { // the job was cancelled, or its expired lease has counted as a try
-      this.endFollowUps();
-      return;
+  /** Records the outcome of a handler that has not finished its job, and returns the report. */
+  private async unfinished(job: Job, error: unknown, seconds: number): Promise<Report> {
+    const { cancellation, delivery, worker } = this;
+    const verdict = await worker.judge.unfinished(delivery, error, cancellation);
+    const report = verdict.verb === 'NACK' ? { ...verdict, body: this.nextBody } : verdict;
+    if (!report.free) {
+      this.record('failed', seconds);
+      return worker.onDead?.watch(job, error, report) ?? report;
     }
+    const postpones = error instanceof Postpone && delivery.retries;
+    this.record(cancellation && !postpones ? 'interrupted' : 'postponed', seconds);
+    return report;
+  }
+
+  /** Fails the job although its handler still runs. */
+  private exceed(job: Job, call: HandlerCall, seconds: number): void {
+    const { delivery, worker } = this;
     const error = new CancelledError('TIMELIMIT', `the handler exceeded its time limit of ${seconds} s`);
-    this.overdue = this.worker.judge.failure(this.delivery, error.message).then((report) => this.report(report));
+    const isLost = this.cancellation?.code === 'LEASELOST'; // the job was cancelled, or its expired lease has counted as a try
+    if (isLost) {
+      delivery.release();
+    }
+    const reported = isLost ? Promise.resolve() : worker.judge.failure(delivery, error.message)
+      .then((report) => this.report(worker.onDead?.watch(job, error, report) ?? report));
+    this.earlyReport = reported.then(() => this.leaveIsolation());
+    this.record(isLost ? 'interrupted' : 'failed', secondsOf(call));
+    this.limitTimer = setTimeout(() => {
+      worker.handlers.markStuck(call);
+      worker.onStuck(this);
+    }, timing.stuckMs);
     this.cancel(error);
+  }
+
+  /** Call it once for each run of a handler. */
+  private record(outcome: RunOutcome, seconds: number): void {
+    const { delivery, worker } = this;
+    worker.metrics.count(delivery, outcome, seconds);
+    if (worker.logOutcomes) {
+      worker.log.info(`${labelOf(delivery)}, try ${delivery.tries + 1}: ${outcome} after ${seconds.toFixed(3)} s`);
+    }
   }
 
   private endFollowUps(): void {
@@ -193,51 +282,6 @@ export class Attempt {
   }
 }
 
-/** What a handler sees of its attempt. Printing it shows only the job, and none of the client's settings. */
-class RunningJob implements Job {
-  readonly id: string;
-  readonly queue: string;
-  readonly body: Buffer;
-  readonly tries: number;
-  readonly kicks: number;
-  readonly token: bigint;
-  private readonly attempt: () => Attempt;
-
-  constructor(attempt: Attempt) {
-    const { delivery } = attempt;
-    this.id = delivery.id;
-    this.queue = delivery.queue;
-    this.body = delivery.body;
-    this.tries = delivery.tries;
-    this.kicks = delivery.kicks;
-    this.token = delivery.token;
-    this.attempt = () => attempt;
-  }
-
-  get signal(): AbortSignal {
-    return this.attempt().signal;
-  }
-
-  progress(text: string): void {
-    this.attempt().lease.setProgress(String(text));
-  }
-
-  setResult(result: Buffer | string): void {
-    bytes(result, 'the result');
-    this.attempt().result = result;
-  }
-
-  setBody(body: Buffer | string): void {
-    bytes(body, 'the body');
-    this.attempt().nextBody = body;
-  }
-
-  limitTime(seconds: number): void {
-    timerSpan(seconds, 'the time limit');
-    this.attempt().limitTime(seconds);
-  }
-
-  async add(queue: string, body: Buffer | string, options: FollowUpOptions = {}): Promise<string> {
-    return this.attempt().add(queue, body, options);
-  }
+function secondsOf(call: HandlerCall): number {
+  return (now() - call.began) / 1000;
 }

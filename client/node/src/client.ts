@@ -73,7 +73,7 @@ const STATEFUL = /^(AUTH|RESET|QUIT|MULTI|WATCH|MONITOR|[PS]?(UN)?SUBSCRIBE|HELL
  */
 export class Client {
   /** @internal */
-  readonly log: Log;
+  readonly log: Required<Log>;
   /** @internal */
   readonly nodes: Nodes;
   /** @internal */

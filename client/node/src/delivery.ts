@@ -17,6 +17,12 @@ export class Delivery {
   /** Connections that closed while they held the job. */
   readonly crashes: number;
   readonly receivedAt = now();
+  /** The task that the body names, once an app has read it. */
+  task?: string;
+  /** Whether that app knows the task. Other names stay out of the metrics, because anybody can send new ones. */
+  registered = false;
+  /** The job's MAXTRIES, or 0 without one, once SHOW has said it. */
+  maxTries?: number;
 
   /**
    * @param row The queue, ID and body, then the names and values of nacks, additional-deliveries, token, tries, kicks and perhaps crashes.

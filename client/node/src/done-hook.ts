@@ -1,5 +1,5 @@
 import type { Job } from './job';
-import type { Log } from './log';
+import { labelOf, Log } from './log';
 import { summaryOf } from './text';
 import { now } from './time';
 
@@ -22,7 +22,7 @@ export class DoneHook {
     try {
       await this.done(job, seconds, error);
     } catch (thrown) {
-      this.log.error(`the worker's function done failed: ${summaryOf(thrown)}`);
+      this.log.error(`the worker's function done failed for ${labelOf(job)}: ${summaryOf(thrown)}`);
     }
   }
 }

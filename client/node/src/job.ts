@@ -5,6 +5,8 @@ export interface Job {
   readonly id: string;
   readonly queue: string;
   readonly body: Buffer;
+  /** The name of the job's task, if an app runs it. */
+  readonly task?: string;
   /** Earlier deliveries that failed or whose lease ran out. It may be too low after a fault, but never too high. */
   readonly tries: number;
   /** How often the job was put back after it had died. */
@@ -31,6 +33,12 @@ export interface Job {
   limitTime(seconds: number): void;
 
   /**
+   * Reports whether the job does not come again if this try fails. The first call may ask the broker, so the user needs +show. It rejects
+   * with a DisqoError if the broker cannot say.
+   */
+  isLastTry(): Promise<boolean>;
+
+  /**
    * Adds a job that continues this one's work, and returns its ID. Quotas do not refuse it. The call outlasts failovers and outages, until
    * the handler ends or is stopped, so await it. It still fails if the queue is paused or the cluster is full. If the handler throws
    * that error, this job is postponed for five seconds, without using up a try.
@@ -40,6 +48,6 @@ export interface Job {
 
 /**
  * Does a job. The job is done when the function returns, or when its promise resolves. If it throws, the job comes again, as its back-off
- * and `maxTries` say. Bury, Fail, Postpone and NotReady decide otherwise.
+ * and `maxTries` say. Bury, Fail, Retry, Postpone and NotReady decide otherwise.
  */
 export type Handler = (job: Job) => unknown;

@@ -1,6 +1,6 @@
 import type { Delivery } from './delivery';
 import { failover } from './failover';
-import type { Log } from './log';
+import { labelOf, Log } from './log';
 import type { Nodes } from './nodes';
 import { classify, hasCode } from './problems';
 import type { Reply, Word } from './resp';
@@ -16,6 +16,8 @@ export interface Report {
   verb: 'success' | 'FAILED' | 'BURY' | 'NACK';
   result?: Buffer | string;
   reason?: string;
+  /** Is called when a node has taken the report, unless the job was cancelled or another worker may have it. */
+  onAccepted?: () => void;
   /** The rest is for NACK. Times are whole seconds. */
   free?: boolean;
   delay?: number;
@@ -57,7 +59,7 @@ export class Reporter {
     const repeating: Promise<void> = this.repeat(job, report, error, until).then(() => {
       job.release();
       this.backlog.delete(repeating);
-      setTimeout(() => this.succeeded.delete(job.id), ANSWER_MS).unref(); // a delivery may still be on its way
+      this.forgetLater(job.id);
     });
     this.backlog.add(repeating);
     await (this.backlog.size > BACKLOG_MAX ? repeating : within(HANDLER_WAIT_MS, repeating));
@@ -66,6 +68,11 @@ export class Reporter {
   /** Waits for the reports in the background. */
   async drain(): Promise<void> {
     await Promise.all(this.backlog);
+  }
+
+  /** A delivery may still be on its way. The timer is made here, where it keeps neither the job nor its report in memory. */
+  private forgetLater(id: string): void {
+    setTimeout(() => this.succeeded.delete(id), ANSWER_MS).unref();
   }
 
   private async repeat(job: Delivery, report: Report, error: unknown, until: number): Promise<void> {
@@ -88,8 +95,10 @@ export class Reporter {
         sent = undefined;
         return reply;
       });
-      if (changed === 0 && job.retries) {
-        this.log.warn(`the job ${job.id} was cancelled, or another worker may have it by now`);
+      if (changed !== 0 || !job.retries) { // NACK and BURY always return 0 for a job with RETRY 0
+        report.onAccepted?.();
+      } else {
+        this.log.warn(`${labelOf(job)} was cancelled, or another worker may have it by now`);
       }
     } catch (error) {
       if (this.simplify(job, report, error)) {
@@ -112,18 +121,18 @@ export class Reporter {
     const refusal = summaryOf(error);
     const reasonSize = Buffer.byteLength(report.reason ?? '');
     if (report.result !== undefined) {
-      this.log.error(`the job ${job.id} is acknowledged without its result: ${refusal}`);
+      this.log.error(`${labelOf(job)} is acknowledged without its result: ${refusal}`);
       report.result = undefined;
     } else if (reasonSize > FIRST_LINE_MAX && refusal.includes(` of ${reasonSize} bytes exceeds `)) { // max-job-size is small
       report.reason = cut(report.reason as string, FIRST_LINE_MAX);
     } else if (report.place === 'GROUP' && refusal.includes('leave out GROUP')) {
-      this.log.error(`the job ${job.id} is postponed without its group: ${refusal}`);
+      this.log.error(`${labelOf(job)} is postponed without its group: ${refusal}`);
       report.place = undefined;
     } else if (report.body !== undefined) {
-      this.log.error(`the job ${job.id} is given back without its new body: ${refusal}`);
+      this.log.error(`${labelOf(job)} is given back without its new body: ${refusal}`);
       report.body = undefined;
     } else if (report.ttl !== undefined) {
-      this.log.error(`the job ${job.id} is given back without a longer TTL: ${refusal}`);
+      this.log.error(`${labelOf(job)} is given back without a longer TTL: ${refusal}`);
       report.ttl = undefined;
     } else {
       return false;
@@ -132,7 +141,7 @@ export class Reporter {
   }
 
   private logUnheard(job: Delivery, error: unknown): void {
-    this.log.error(`the broker did not hear how the job ${job.id} ended, so it comes again: ${summaryOf(error)}`);
+    this.log.error(`the broker did not hear how ${labelOf(job)} ended, so it comes again: ${summaryOf(error)}`);
   }
 }
 

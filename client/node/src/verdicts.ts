@@ -21,6 +21,20 @@ export class NotReady extends Error {
 }
 
 /**
+ * Fails this try, and lets the job come again after some seconds instead of its back-off. After the last try, the job is dead. The
+ * `cause` is recorded as the reason of the failure. The TTL is treated as by Postpone.
+ */
+export class Retry extends Error {
+  override name = 'Retry';
+
+  constructor(readonly seconds: number, options: { cause?: unknown } = {}) {
+    super(`the handler asked for another try in ${seconds} s`, options as ErrorOptions);
+    span(seconds, 'the time of Retry');
+    checkOptions(options, { cause: () => undefined });
+  }
+}
+
+/**
  * Lets the job come again after some seconds, without using up a try. If its TTL would end first, the TTL is extended. A TTL of less
  * than a day is taken as a deadline instead: then the job is dead.
  */

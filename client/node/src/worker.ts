@@ -1,7 +1,10 @@
 import { abortSignal, callable, Check, checkOptions, flag, integer, must, timerSpan } from './checks';
 import { Client } from './client';
+import { Handlers } from './handlers';
 import type { Handler, Job } from './job';
-import { Log, logger } from './log';
+import { guardedLog, Log, logger } from './log';
+import { Metrics } from './metrics';
+import { Monitor, monitorOf } from './monitor';
 import { Run } from './run';
 import { onSignals } from './signals';
 
@@ -19,8 +22,15 @@ export interface WorkerOptions {
   stopTime?: number;
   /** Is called after each job, for metrics. `error` is undefined if the job has succeeded. */
   done?: (job: Job, seconds: number, error: unknown) => unknown;
+  /**
+   * Is called once the broker has accepted that a job has failed for good in this worker: by Bury or Fail, on its last try, or by a delay
+   * beyond its deadline. It misses other deaths, such as a crash on the last try.
+   */
+  onDead?: (job: Job, error: unknown) => unknown;
   /** The default is the client's log. */
   log?: Log;
+  /** Logs the outcome and duration of each run, with the log's method `info`. */
+  logOutcomes?: boolean;
 }
 
 const CHECKS: Record<keyof WorkerOptions, Check> = {
@@ -30,7 +40,9 @@ const CHECKS: Record<keyof WorkerOptions, Check> = {
   timeLimit: timerSpan,
   stopTime: timerSpan,
   done: callable,
+  onDead: callable,
   log: logger,
+  logOutcomes: flag,
 };
 const aClient = must('a Client', (value) => value instanceof Client);
 const names = must('an array with at least one name', (value) =>
@@ -38,6 +50,10 @@ const names = must('an array with at least one name', (value) =>
 
 /** Gets jobs and calls a handler for each. */
 export class Worker {
+  /** @internal An app sets it. See WorkerSetup. */
+  taskOf?: (body: Buffer) => string | undefined;
+  private readonly handlers: Handlers;
+  private readonly metrics = new Metrics();
   private readonly newRun: () => Run;
   private current?: { run: Run; ended: Promise<void> };
 
@@ -46,12 +62,14 @@ export class Worker {
     names(queues, 'the queues');
     callable(handler, 'the handler');
     checkOptions(options, CHECKS);
-    this.newRun = () => new Run(client, queues, handler, options);
+    const log = options.log ? guardedLog(options.log) : client.log;
+    this.handlers = new Handlers(options.concurrency ?? 1, log);
+    this.newRun = () => new Run({ client, log, handler, handlers: this.handlers, metrics: this.metrics, taskOf: this.taskOf }, queues, options);
   }
 
   /**
    * Works until `stop`, SIGTERM, SIGINT or the abort of the signal, and resolves when the worker has stopped. It rejects only if the
-   * worker cannot work at all, for example because of a wrong password.
+   * worker cannot work at all, for example because of a wrong password. A handler that has not ended by then can keep the process alive.
    */
   async run(options: { signal?: AbortSignal } = {}): Promise<void> {
     checkOptions(options, { signal: abortSignal });
@@ -64,12 +82,12 @@ export class Worker {
     }
     const run = this.newRun();
     const stop = (): void => run.stop();
-    const restoreSignals = onSignals(stop);
+    const restoreSignals = onSignals((name) => run.onSignal(name));
     signal?.addEventListener('abort', stop);
-    const ended = run.work().finally(() => {
-      this.current = undefined;
+    const ended = run.work().finally(async () => {
       signal?.removeEventListener('abort', stop);
-      restoreSignals();
+      await restoreSignals();
+      this.current = undefined;
     });
     this.current = { run, ended };
     await ended;
@@ -77,10 +95,15 @@ export class Worker {
 
   /**
    * Stops fetching, and resolves when the running jobs are reported. After `stopTime` their signals abort, and five seconds later the
-   * worker no longer waits for them. It never rejects. A handler may call it, but must not await it.
+   * remaining jobs go back. It never rejects. A handler may call it, but must not await it.
    */
   async stop(): Promise<void> {
     this.current?.run.stop();
     await this.current?.ended.catch(() => undefined); // `run` reports the error
+  }
+
+  /** Returns a request handler that serves the worker's probe and metrics, at paths that end in /healthz and /metrics. */
+  monitor(): Monitor {
+    return monitorOf(this.handlers, this.metrics, () => this.current !== undefined);
   }
 }

@@ -2,6 +2,7 @@
 'use strict';
 
 const { execFile, spawn } = require('node:child_process');
+const { randomUUID } = require('node:crypto');
 const { once } = require('node:events');
 const fs = require('node:fs');
 const net = require('node:net');
@@ -73,13 +74,15 @@ async function startBroker(t, ...directives) {
         await once(child, 'exit');
       }
     },
-    /** Runs a worker for the queue q until the test ends. */
-    work(handler, options) {
-      const worker = new Worker(client, ['q'], handler, { stopTime: 0, ...options });
+    signal: (name) => child.kill(name),
+    /** Runs a worker until the test ends. */
+    run(worker) {
       workers.push(worker);
       worker.run();
       return worker;
     },
+    /** Runs a worker for the queue q. `through` is its client. */
+    work: (handler, { through = client, ...options } = {}) => broker.run(new Worker(through, ['q'], handler, { stopTime: 0, ...options })),
   };
   t.after(async () => {
     const stopped = workers.map((worker) => worker.stop());
@@ -91,9 +94,32 @@ async function startBroker(t, ...directives) {
   return broker;
 }
 
-/** Runs a script that can load the package. The promise has the process as `child`, and rejects unless that exits with 0. */
-function runScript(type, text) {
-  return promisify(execFile)(process.execPath, [`--input-type=${type}`, '--eval', text], { cwd: __dirname, timeout: LIMIT_MS, killSignal: 'SIGKILL' });
+/** Starts three nodes that know each other. With `advertisedPort`, they announce the ports that it returns. */
+async function startCluster(t, advertisedPort) {
+  const name = randomUUID();
+  const nodes = [];
+  for (let i = 0; i < 3; i++) {
+    const more = advertisedPort ? ['--advertise-port', await advertisedPort()] : [];
+    const node = await startBroker(t, '--cluster-name', name, ...more);
+    await node.client.execute('CLUSTER', 'MEET', ...(nodes[0] ?? node).address.split(':'));
+    nodes.push(node);
+  }
+  for (const { client } of nodes) {
+    await until('the nodes are linked', async () => (await client.execute('HELLO')).filter((row) => String(row[3]) === '1').length === 3);
+  }
+  return nodes;
 }
 
-module.exports = { freePort, quiet, runScript, startBroker, until };
+/**
+ * Runs a script that can load the package, and call `gc`. The promise has the process as `child`, and rejects unless that exits with 0.
+ * Its method `prints` waits for a pattern in either output.
+ */
+function runScript(type, text) {
+  const words = ['--expose-gc', `--input-type=${type}`, '--eval', text];
+  const script = promisify(execFile)(process.execPath, words, { cwd: __dirname, timeout: LIMIT_MS, killSignal: 'SIGKILL' });
+  let output = '';
+  [script.child.stdout, script.child.stderr].forEach((stream) => stream.on('data', (data) => { output += data; }));
+  return Object.assign(script, { prints: (pattern) => until(`the script prints ${pattern}`, () => pattern.test(output)) });
+}
+
+module.exports = { freePort, quiet, runScript, startBroker, startCluster, until };

@@ -5,7 +5,8 @@ const assert = require('node:assert/strict');
 const fs = require('node:fs');
 const { test } = require('node:test');
 
-const { runScript, startBroker, until } = require('./broker');
+const { freePort, runScript, startBroker, until } = require('./broker');
+const { get } = require('./helpers');
 
 const prelude = (address) => `const { Client, Worker } = require('disqo'); const client = new Client({ addresses: ['${address}'] });`;
 
@@ -41,13 +42,51 @@ test('a blocked event loop is not taken for a frozen node', async (t) => {
 test('the examples of the README run', async (t) => {
   const { address, client } = await startBroker(t);
   const page = fs.readFileSync(require.resolve('disqo/package.json').replace('package.json', 'README.md'), 'utf8');
-  const [worker, waiter, ...untested] = [...page.matchAll(/```js\n([^]*?)```/g)].map(([, text]) => text.replace('127.0.0.1:7711', address));
+  const [worker, waiter, monitored, ...untested] = [...page.matchAll(/```js\n([^]*?)```/g)].map(([, text]) => text.replace('127.0.0.1:7711', address));
   assert.deepEqual(untested, []);
-  const working = runScript('module', worker);
+  const working = runScript('module', `setInterval(() => {}, 1000); // as a handler may leave behind\n${worker}`);
   await until('the job is done', async () => /total_jobs_acked:1\b/.test(await client.execute('INFO', 'stats')));
   working.child.kill('SIGINT');
   assert.equal((await working).stdout, 'mail to ann\n');
   assert.equal((await runScript('module', waiter)).stdout, 'done HELLO\n');
+
+  const port = await freePort();
+  const serving = runScript('module', monitored.replace('listen(9464)', `listen(${port}, '127.0.0.1')`));
+  await until('the probe answers', () => get(port, '/healthz').then(({ status }) => status === 200, () => false));
+  serving.child.kill('SIGTERM');
+  await serving;
+});
+
+test('the worker keeps nothing of a job that has ended', async (t) => {
+  const { address } = await startBroker(t);
+  const { stdout } = await runScript('commonjs', `${prelude(address)}
+    const { Bury, Postpone, Retry } = require('disqo');
+    const { quiet, until } = require('./broker');
+    const errors = { fail: () => new Error('bad'), bury: () => new Bury('no'), later: () => new Postpone(60), retry: () => new Retry(60) };
+    const references = [];
+    let ended = 0;
+    async function handle(job) {
+      const error = errors[job.body]?.();
+      references.push(...[job, job.body, error ?? {}].map((value) => new WeakRef(value)));
+      if (String(job.body) === 'slow') {
+        job.limitTime(0.001);
+        await require('node:events').once(job.signal, 'abort');
+      }
+      if (error) {
+        throw error;
+      }
+    }
+    new Worker(client, ['q'], handle, { log: quiet, held: true, done: () => ended++, onDead() {} }).run();
+    (async () => {
+      for (const [i, body] of ['slow', 'done', ...Object.keys(errors)].entries()) {
+        await client.add('q', body, { maxTries: body === 'retry' ? 2 : 1 });
+        await until('the job has ended', () => ended > i);
+        await until(body + ' is freed', () => gc() ?? references.every((reference) => !reference.deref()));
+      }
+      console.log(references.length);
+      process.exit();
+    })();`);
+  assert.equal(stdout, '18\n');
 });
 
 test('import and require give the same values', async () => {

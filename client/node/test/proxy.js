@@ -26,6 +26,10 @@ const encode = (words) => `*${words.length}\r\n${words.map((word) => `$${word.le
 
 async function forward(proxy, near, far) {
   for await (const text of near) {
+    if (near.forgotten) {
+      near.forgotten();
+      continue;
+    }
     const commands = parse(text);
     const lines = commands.map((words) => words.join(' '));
     if (!GREETING.test(lines[0])) {
@@ -49,6 +53,11 @@ async function startProxy(t, target) {
     rule: () => undefined,
     /** Returns the writes in which a command matches. */
     seen: (pattern) => proxy.writes.filter((lines) => lines.some((line) => pattern.test(line))),
+    /** Returns the commands that match. */
+    lines: (pattern) => proxy.writes.flat().filter((line) => pattern.test(line)),
+    /** Acts like a gateway that has forgotten the present connections: it resets them at their next write, or drops that silently. */
+    forget: (resets) => sockets.forEach((socket) => { socket.forgotten = () => resets && socket.resetAndDestroy(); }),
+    connections: () => [...sockets].filter((socket) => !socket.destroyed).length,
     cut: () => sockets.forEach((socket) => socket.destroy()),
   };
   const server = net.createServer({ noDelay: true }, (near) => {

@@ -8,6 +8,7 @@ const { test } = require('node:test');
 
 const { App, Client, Worker } = require('disqo');
 const { quiet, startBroker, until } = require('./broker');
+const { gate, skipping } = require('./helpers');
 const { startProxy } = require('./proxy');
 
 const REPORT = /^(ACKJOB|NACK) /;
@@ -16,12 +17,6 @@ const WAITING = /^GETJOB TIMEOUT /;
 
 const verbsOf = (writes) => writes.map((lines) => lines.map((line) => line.split(' ', 1)[0]).join(' '));
 const numbers = (count) => Array.from({ length: count }, (_, i) => String(i));
-
-/** Returns a promise with the method `open`, which resolves it. */
-function gate() {
-  let open;
-  return Object.assign(new Promise((resolve) => { open = () => resolve(); }), { open });
-}
 
 /** Starts a broker and a proxy. `client` goes to the broker directly, and `work` runs a worker behind the proxy. */
 async function start(t) {
@@ -43,14 +38,6 @@ async function start(t) {
       return worker;
     },
   };
-}
-
-/** Returns a function that lets seconds pass on the package's clock. */
-function skipping(t) {
-  const real = performance.now.bind(performance);
-  let skippedMs = 0;
-  t.mock.method(performance, 'now', () => real() + skippedMs);
-  return (seconds) => { skippedMs += 1000 * seconds; };
 }
 
 test('an add, a task and a delayed add take one round trip', async (t) => {

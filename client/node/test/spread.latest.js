@@ -1,29 +1,12 @@
 'use strict';
 
 const assert = require('node:assert/strict');
-const { randomUUID } = require('node:crypto');
 const { test } = require('node:test');
 
 const { Client } = require('disqo');
-const { freePort, quiet, runScript, startBroker, until } = require('./broker');
+const { freePort, quiet, runScript, startCluster } = require('./broker');
 
 const CLIENTS = 60; // one of three nodes stays unused in fewer than one in a billion runs
-
-/** Starts three nodes that know each other. With `advertisedPort`, they announce the ports that it returns. */
-async function startCluster(t, advertisedPort) {
-  const name = randomUUID();
-  const nodes = [];
-  for (let i = 0; i < 3; i++) {
-    const more = advertisedPort ? ['--advertise-port', await advertisedPort()] : [];
-    const node = await startBroker(t, '--cluster-name', name, ...more);
-    await node.client.execute('CLUSTER', 'MEET', ...(nodes[0] ?? node).address.split(':'));
-    nodes.push(node);
-  }
-  for (const { client } of nodes) {
-    await until('the nodes are linked', async () => (await client.execute('HELLO')).filter((row) => String(row[3]) === '1').length === 3);
-  }
-  return nodes;
-}
 
 function spreading(t, options) {
   const client = new Client({ spread: true, log: quiet, ...options });

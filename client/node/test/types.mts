@@ -1,5 +1,6 @@
 // CI compiles this file against the shipped declarations.
-import { AddOptions, Client, Job, Postpone, Worker } from 'disqo';
+import { createServer } from 'node:http';
+import { AddOptions, Client, Job, Log, Postpone, Retry, Worker } from 'disqo';
 
 const client = new Client({ tls: { servername: 'broker' }, log: console });
 const options: AddOptions = { backoff: [1, 60], at: new Date() };
@@ -8,6 +9,13 @@ export const worker = new Worker(client, ['q'], (job: Job) => {
   const token: bigint = job.token;
   throw new Postpone(Number(token), { yield: true });
 });
+
+export const server = createServer(worker.monitor());
+
+const log: Log = { warn: console.warn, error: console.error };
+export const retrying = new Worker(client, ['q'], async (job) => {
+  throw new Retry(await job.isLastTry() ? 0 : 60, { cause: 'busy' });
+}, { log, logOutcomes: true, onDead: (job, error) => console.log(job.task?.length, error) });
 
 // @ts-expect-error: there is no such option
 client.add('q', 'x', { attempts: 3 });

@@ -1,6 +1,8 @@
 import { callable, checkOptions, must, timerSpan, word } from '../checks';
 import { Client } from '../client';
 import type { Job } from '../job';
+import { labelOf, printable } from '../log';
+import { RunningJob } from '../running-job';
 import { NotReady } from '../verdicts';
 import { Worker, WorkerOptions } from '../worker';
 import { Backend, BrokerBackend } from './backend';
@@ -8,7 +10,7 @@ import { advanceBatch } from './batch-run';
 import { appendPart, BATCH_TASK, KEEP_TIME, Part, partOf, readState, writeState } from './batch-state';
 import { BatchHandle } from './handles';
 import { resultToJson } from './json';
-import { Counts, Middleware, readBody, through, writeBody } from './message';
+import { Counts, Middleware, readBody, taskOf, through, writeBody } from './message';
 import { BatchOptions, checkedLater, EnqueueOptions, override, TaskOptions } from './options';
 import { tableName } from './outbox';
 import { Call, Task } from './task';
@@ -131,7 +133,10 @@ export class App {
       throw new TypeError('this app has no tasks: import the modules that define them first');
     }
     this.hasWorker ||= !queues;
-    return new Worker(this.client, queues ?? [...this.queues], (job) => this.run(job), { concurrency: USUAL_CONCURRENCY, roundRobin: !queues, ...rest });
+    const settings = { concurrency: USUAL_CONCURRENCY, roundRobin: !queues, ...rest };
+    const worker = new Worker(this.client, queues ?? [...this.queues], (job) => this.run(job), settings);
+    worker.taskOf = taskOf;
+    return worker;
   }
 
   /** @internal Passes a call through the middleware, and gives its body to `deliver`. */
@@ -142,19 +147,19 @@ export class App {
 
   /** @internal The handler of all jobs. */
   async run(job: Job): Promise<void> {
-    const { message, counts } = readBody(job.body);
+    const { message, counts } = this.read(job);
     if (message.task === BATCH_TASK) {
       return advanceBatch(this.client, job, readState(message.args));
     }
     const task = this.registered.get(message.task);
     if (!task) {
-      throw new NotReady(`the task ${message.task} is not registered with this worker`);
+      throw new NotReady(`the task ${printable(message.task)} is not registered with this worker`);
     }
     let args: unknown;
     try {
       args = task.parse ? await task.parse(message.args) : message.args;
     } catch (error) {
-      throw new NotReady(`cannot read the arguments of ${message.task}: ${String(error)}`);
+      throw new NotReady(`cannot read the arguments of ${printable(message.task)}: ${String(error)}`);
     }
     if (task.timeLimit !== undefined) {
       job.limitTime(task.timeLimit);
@@ -171,6 +176,19 @@ export class App {
     this.setResult(job, await through(this.running, message, () => task.run(args, run)));
   }
 
+  /** Reads the body, and tells the worker the task's name. */
+  private read(job: Job): ReturnType<typeof readBody> {
+    let task: string | undefined;
+    try {
+      const read = readBody(job.body);
+      task = read.message.task;
+      return read;
+    } finally {
+      task ??= taskOf(job.body);
+      RunningJob.setTask(job, task, task === BATCH_TASK || this.registered.has(task ?? ''));
+    }
+  }
+
   /** The work is done even if its result cannot be sent. */
   private setResult(job: Job, value: unknown): void {
     try {
@@ -178,7 +196,7 @@ export class App {
         job.setResult(resultToJson(value));
       }
     } catch (error) {
-      this.client.log.error(`the task ${job.id} is acknowledged without its result: ${String(error)}`);
+      this.client.log.error(`${labelOf(job)} is acknowledged without its result: ${String(error)}`);
     }
   }
 }

@@ -3,11 +3,11 @@
 import type { AddOptions } from '../add-options';
 import type { Outcome } from '../client';
 import type { Job } from '../job';
-import { Postpone } from '../verdicts';
+import { Postpone, Retry } from '../verdicts';
 import type { Backend } from './backend';
 import { BATCH_TASK, optionsOf, Part, readState } from './batch-state';
 import { toJson } from './json';
-import { Counts, Message, readBody, withCounts } from './message';
+import { Counts, Message, readBody, taskOf, withCounts } from './message';
 
 const RUNS_MAX = 25_000;
 const GONE: Outcome = { status: 'gone', result: null, reason: null };
@@ -16,7 +16,9 @@ interface Entry {
   readonly id: string;
   readonly queue: string;
   readonly cancelling: AbortController;
+  readonly maxTries?: number;
   body: Buffer;
+  tries: number; // that have ended with a Retry
   due: number; // seconds on the clock of the backend
   key?: string;
   progress?: string;
@@ -67,7 +69,7 @@ export class MemoryBackend implements Backend {
       }
       await this.deliver(waiting.reduce((first, entry) => entry.due < first.due ? entry : first));
     }
-    throw new RangeError(`tasks remain after ${RUNS_MAX} runs: one may enqueue or postpone itself for ever`);
+    throw new RangeError(`tasks remain after ${RUNS_MAX} runs: one may enqueue, postpone or retry itself for ever`);
   }
 
   private unfinished(): Entry[] {
@@ -90,7 +92,8 @@ export class MemoryBackend implements Backend {
     }
     const delay = options.at ? (options.at.getTime() - Date.now()) / 1000 : options.delay ?? 0;
     const id = `captured-${this.entries.size + 1}`;
-    const entry: Entry = { id, queue, body, due: this.now + Math.max(0, delay), key: options.unique, cancelling: new AbortController() };
+    const due = this.now + Math.max(0, delay);
+    const entry: Entry = { id, queue, body, due, tries: 0, maxTries: options.maxTries, key: options.unique, cancelling: new AbortController() };
     this.entries.set(id, entry);
     const { message } = readBody(body);
     if (message.task === BATCH_TASK) {
@@ -146,6 +149,9 @@ export class MemoryBackend implements Backend {
     } catch (error) {
       if (error instanceof Postpone) {
         entry.due = this.now + error.seconds;
+      } else if (error instanceof Retry && !isLastTry(entry)) {
+        entry.due = this.now + error.seconds;
+        entry.tries++;
       } else if (!entry.outcome) {
         entry.outcome = { status: 'dead', result: null, reason: String(error) };
         throw error;
@@ -160,7 +166,8 @@ export class MemoryBackend implements Backend {
       id: entry.id,
       queue: entry.queue,
       body: entry.body,
-      tries: 0,
+      task: taskOf(entry.body),
+      tries: entry.tries,
       kicks: 0,
       token: 1n,
       signal: entry.cancelling.signal,
@@ -174,9 +181,14 @@ export class MemoryBackend implements Backend {
         entry.body = Buffer.from(body);
       },
       limitTime: () => undefined,
+      isLastTry: async () => isLastTry(entry),
       add: this.jobs.add,
     };
   }
+}
+
+function isLastTry({ tries, maxTries }: Entry): boolean {
+  return tries + 1 >= (maxTries || Infinity);
 }
 
 function count(tasks: readonly Entry[]): Counts {

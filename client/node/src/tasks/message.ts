@@ -1,5 +1,6 @@
 // The body of a task's job. See docs/reference/tasks.md.
 
+import { printable } from '../log';
 import { NotReady } from '../verdicts';
 import { fromJson, isObject, toJson } from './json';
 
@@ -37,7 +38,7 @@ export async function through<T>(middleware: readonly Middleware[], message: Mes
     return ended;
   });
   if (!inner) {
-    throw new TypeError(`a middleware has not called next for the task ${message.task}`);
+    throw new TypeError(`a middleware has not called next for the task ${printable(message.task)}`);
   }
   return inner;
 }
@@ -56,19 +57,29 @@ export function readBody(body: Buffer): { message: Message; counts?: Counts } {
   let fields: unknown;
   try {
     fields = fromJson(body);
-  } catch (error) {
-    throw new NotReady(`the body is not JSON in UTF-8: ${String(error)}`);
+  } catch {
+    throw new NotReady('the body is not JSON in UTF-8'); // the parser's error quotes the body, which must stay out of the log
   }
   if (!isObject(fields) || typeof fields.task !== 'string') {
     throw new NotReady('the body is not a JSON object with a name in "task"');
   }
   const args = fields.args ?? {};
   if (!isObject(args)) {
-    throw new NotReady(`cannot read the arguments of ${fields.task}: "args" must be an object`);
+    throw new NotReady(`cannot read the arguments of ${printable(fields.task)}: "args" must be an object`);
   }
   const given = isObject(fields.headers) ? Object.entries(fields.headers) : [];
   const headers = Object.fromEntries(given.filter((entry): entry is [string, string] => typeof entry[1] === 'string'));
   return { message: { task: fields.task, args, headers }, counts: countsOf(fields.batch) };
+}
+
+/** @internal Returns the task that a body names, even if the rest of it cannot be read. */
+export function taskOf(body: Buffer): string | undefined {
+  try {
+    const fields = fromJson(body);
+    return isObject(fields) && typeof fields.task === 'string' ? fields.task : undefined;
+  } catch {
+    return undefined;
+  }
 }
 
 /** @internal Returns undefined unless the value has all counts. */

@@ -1,0 +1,15 @@
+/** The times, in milliseconds, by which a worker treats handlers that do not end. Only tests change them. */
+export const timing = {
+  /** After its time limit, until a handler is stuck. */
+  stuckMs: 5000,
+  /** Between two reminders of stuck handlers. */
+  reminderMs: 60_000,
+  /** For which a stopping worker waits for the handlers that it has cancelled. */
+  cancelMs: 5000,
+  /** The same after a SIGINT has ended the wait. */
+  hurriedMs: 1000,
+  /** For which it then waits for the broker to take the last reports. */
+  lastReportsMs: 2000,
+  /** For which it waits for calls of `onDead` when nothing else is left. */
+  hooksMs: 5000,
+};
