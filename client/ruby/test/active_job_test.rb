@@ -1,5 +1,6 @@
 # frozen_string_literal: true
 
+require "tempfile"
 require_relative "helper"
 
 # Runs disqo-worker as users do. The process of the test adds the jobs.
@@ -90,6 +91,21 @@ class ActiveJobTest < DisqoTest
     assert_equal "queued", BROKER.show(id)["state"]
   end
 
+  def test_a_second_ctrl_c_ends_the_process_whatever_its_job_does
+    log = Tempfile.new.tap { |file| @ends << -> { file.close! } }
+    pid = start("--stop-time", "600", log: log.path)
+    id = StubbornJob.perform_later.provider_job_id
+    report
+    Process.kill("INT", pid)
+    line = "600 s for 1 running job: job #{id} (StubbornJob) of queue default; press Ctrl-C again to stop now"
+    wait("the worker says what it waits for") { File.read(log).include?(line) }
+    first = Disqo::Timing.now
+    wait("a SIGINT is no copy of the first one") { Disqo::Timing.now > first + 0.1 }
+    Process.kill("INT", pid)
+    assert_predicate Process.wait2(pid).last, :success?
+    assert_equal ["queued", 0], BROKER.show(id).values_at("state", "tries")
+  end
+
   def test_the_broker_is_restarted
     start
     ReportJob.perform_later("before")
@@ -127,14 +143,14 @@ class ActiveJobTest < DisqoTest
   private
 
   # Starts disqo-worker and returns its process id.
-  def start(*arguments, url: BROKER.url)
-    pid = spawn("--require", File.join(__dir__, "jobs.rb"), *arguments, url: url)
+  def start(*arguments, **options)
+    pid = spawn("--require", File.join(__dir__, "jobs.rb"), *arguments, **options)
     @ends << -> { finish(pid, "TERM") }
     pid
   end
 
-  def spawn(*arguments, url: BROKER.url)
-    Process.spawn({ "DISQO_URL" => url }, "disqo-worker", *arguments, %i[out err] => ENV.fetch("WORKER_LOG", IO::NULL))
+  def spawn(*arguments, url: BROKER.url, log: ENV.fetch("WORKER_LOG", IO::NULL))
+    Process.spawn({ "DISQO_URL" => url }, "disqo-worker", *arguments, %i[out err] => log)
   end
 
   # Adds the jobs of this test through another client, and reads their reports there.

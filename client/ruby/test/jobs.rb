@@ -8,6 +8,13 @@ CLIENT = Disqo::Client.new
 ActiveJob::Base.queue_adapter = ActiveJob::QueueAdapters::DisqoAdapter.new(CLIENT, retry: 600)
 ActiveJob::Base.logger = Logger.new(IO::NULL)
 
+# Ignores its cancellation, and even the end of the process.
+class StubbornJob < ActiveJob::Base
+  def perform
+    Thread.handle_interrupt(Object => :never) { ReportJob.new.perform("stubborn", seconds: 600) }
+  end
+end
+
 class ReportJob < ActiveJob::Base
   class Again < StandardError; end
   class Never < StandardError; end

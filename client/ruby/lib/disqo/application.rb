@@ -1,6 +1,7 @@
 # frozen_string_literal: true
 
 require "active_job/queue_adapters/disqo_adapter"
+require_relative "log"
 
 module Disqo
   # Application reads from the loaded Active Job what disqo-worker needs, and warns of settings that do not fit.
@@ -38,7 +39,8 @@ module Disqo
       if name.match?(/\A\d+\z|\*/)
         @logger.warn("disqo: #{name.inspect} is taken as the name of a queue: there are no weights or wildcards")
       elsif !name.start_with?(full_name(""))
-        @logger.warn("disqo: queue #{name} lacks the queue_name_prefix: Active Job adds jobs to #{full_name(name)}")
+        @logger.warn("disqo: queue #{Log.text(name)} lacks the queue_name_prefix: " \
+                     "Active Job adds jobs to #{Log.text(full_name(name))}")
       end
     end
   end

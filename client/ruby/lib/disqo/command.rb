@@ -2,6 +2,8 @@
 
 require "optparse"
 require_relative "errors"
+require_relative "exit_guard"
+require_relative "log"
 require_relative "version"
 
 module Disqo
@@ -18,7 +20,7 @@ module Disqo
     end
 
     def run
-      require file
+      load_application
       require "disqo"
       require_relative "application"
       $stdout.sync = true
@@ -29,11 +31,29 @@ module Disqo
       worker = Worker.new(application.client, queues: queues, logger: logger, last_try: last_try, **@settings) do |job|
         ActiveJob::QueueAdapters::DisqoAdapter.perform(job)
       end
-      logger.info("disqo-worker #{VERSION}: #{@settings[:threads]} threads, queues: #{queues.join(' ')}")
-      worker.run
+      work(worker, queues, Log.new(logger))
     end
 
     private
+
+    # @rbs () -> void
+    def load_application
+      require file
+    rescue SystemExit
+      $stderr.write("disqo-worker: #{Log.text(file)} called exit while it was loaded\n")
+      raise
+    end
+
+    # @rbs (Worker, Array[String], Log) -> void
+    def work(worker, queues, log)
+      log.info("disqo-worker #{VERSION}: #{@settings[:threads]} threads, queues: #{queues.join(' ')}")
+      worker.run
+    rescue SignalException, SystemExit => e # Ruby says nothing about them
+      log.error("disqo: the worker ends at once because of #{e.message}")
+      raise
+    ensure
+      ExitGuard.install(log)
+    end
 
     def file
       path = File.expand_path(@path)

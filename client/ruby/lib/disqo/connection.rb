@@ -22,9 +22,10 @@ module Disqo
     ASK_AGAIN = 60 # seconds for which GETJOB leaves out an option that was refused
     LOGIN_ERRORS = %w[ERR WRONGPASS NOAUTH NOPERM DENIED].freeze
     IDLE = 5 # seconds without use after which a load balancer may have dropped a connection silently
+    STALE = 30 # seconds without use after which a connection is not worth a PING
     PING_LIMIT = 0.5 # seconds after which a connection that does not answer is replaced
     CAPA = %w[CLIENT CAPA leaving].freeze # a node that stops then says which commands it has not executed
-    private_constant :ASK_AGAIN, :LOGIN_ERRORS, :IDLE, :PING_LIMIT, :CAPA
+    private_constant :ASK_AGAIN, :LOGIN_ERRORS, :IDLE, :STALE, :PING_LIMIT, :CAPA
 
     # The process that has made the connection.
     attr_reader :pid
@@ -62,7 +63,7 @@ module Disqo
     # Whether the connection can be used again. With certain, the next command cannot be repeated.
     def ready?(certain)
       return false if @closed
-      return true if Timing.now - @used < (certain ? FRESH : IDLE) && (!certain || @wire.quiet?)
+      return true if idle_time < (certain ? FRESH : IDLE) && (!certain || @wire.quiet?)
 
       hurried(PING_LIMIT) { exchange([["PING"]]) }
       !@closed
@@ -70,6 +71,10 @@ module Disqo
       close
       false
     end
+
+    # Whether the connection has been idle for so long that a gateway may have forgotten it.
+    # @rbs () -> bool
+    def stale? = idle_time > STALE # :nodoc:
 
     # Keeps a load balancer from closing a connection that holds a job. Several threads may call it.
     # @rbs () -> void
@@ -88,6 +93,9 @@ module Disqo
     end
 
     private
+
+    # @rbs () -> Float
+    def idle_time = [Timing.now - @used, Timing.wall - @used_by_wall].max
 
     # A node that turns a connection away answers with an error, and closes it. Other errors, such as NOPERM or that of
     # an older broker, say nothing about the commands that follow.
@@ -191,12 +199,13 @@ module Disqo
       end
       replies.map! { |reply| reply.is_a?(StandardError) ? refused(reply) : reply }
       @used = Timing.now
+      @used_by_wall = Timing.wall
       @farewell ? replies.fill(@farewell, replies.size...commands.size) : replies
     end
 
     # @rbs (StandardError) -> Refused
     def refused(reply)
-      error = Refused.new(reply.message)
+      error = Refused.new(String.new(reply.message, encoding: Encoding::UTF_8).scrub) # it may quote a queue's name
       if error.leaving?
         @farewell = error
         close

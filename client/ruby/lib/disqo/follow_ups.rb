@@ -2,6 +2,7 @@
 
 require "digest"
 require_relative "errors"
+require_relative "log"
 require_relative "timing"
 
 module Disqo
@@ -45,7 +46,7 @@ module Disqo
         pending.select! { |i| outage?(results[i]) && (repeat || !uncertain?(results[i])) }
         return results if pending.empty? || @job.cut_off?
 
-        client.logger.warn("disqo: job #{@job.id} waits to add a job: #{results[pending.first].message}") if round == 1
+        log_wait(client, results[pending.first]) if round == 1
         Timing.wait(Timing.pause(round, LONGEST_PAUSE)) { @job.cut_off? }
       end
     end
@@ -62,6 +63,11 @@ module Disqo
     def held_up_by?(error) = error.equal?(@obstacle)
 
     private
+
+    # @rbs (Client, Error) -> void
+    def log_wait(client, error)
+      client.logger.warn("disqo: job #{@job.name} waits to add a job: #{Log.text(error.message)}")
+    end
 
     # A full node is no outage: if all handlers waited for memory or disk space, none would free it.
     # @rbs (String | Error) -> bool

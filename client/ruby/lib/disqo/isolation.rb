@@ -24,7 +24,7 @@ module Disqo
       @last_try = last_try
       @mutex = Mutex.new
       @changed = ConditionVariable.new
-      @busy = 0    # threads that fetch, run or report a job
+      @busy = {}.compare_by_identity # the threads that fetch, run or report a job
       @alone = nil # the thread that has a suspect
       @ends = 0    # when that thread stops holding up the others
       @waiting = 0 # handlers that wait for another job
@@ -37,13 +37,19 @@ module Disqo
       Thread.current.thread_variable_set(:disqo_isolation, self)
       @mutex.synchronize do
         wait_until { !exclusive? }
-        @busy += 1
+        @busy[Thread.current] = true
       end
       yield
     ensure
+      ignore(Thread.current)
+    end
+
+    # Lets a thread hold up no other until it calls share again. A handler that is past its time limit may never end.
+    # @rbs (Thread) -> void
+    def ignore(thread)
       @mutex.synchronize do
-        @busy -= 1
-        @alone = nil if @alone == Thread.current
+        @busy.delete(thread)
+        @alone = nil if @alone == thread
         @changed.broadcast
       end
     end
@@ -58,7 +64,7 @@ module Disqo
 
         @alone = Thread.current
         @ends = Timing.now + LIMIT
-        wait_until { @busy == 1 || !exclusive? || @alone != Thread.current }
+        wait_until { @busy.size == 1 || !exclusive? || @alone != Thread.current }
         @ends = Timing.now + LIMIT
       end
       !@worker.stopping? && !job.taken?

@@ -1,6 +1,7 @@
 # frozen_string_literal: true
 
 require_relative "errors"
+require_relative "log"
 require_relative "progress"
 require_relative "timing"
 
@@ -8,6 +9,9 @@ module Disqo
   # Job is a job that a worker has got. Its tries are the earlier deliveries that failed, as far as the node knows. Its
   # token grows with each delivery, so that a database can refuse what a late worker writes.
   class Job
+    TASK_MAX = 200 # characters of a task's name in the log
+    private_constant :TASK_MAX
+
     attr_reader :id, :queue, :body, :tries, :token, :connection
 
     # How often KICK has brought the job back. A node of version 0.3 does not say, so it is 0 there.
@@ -40,6 +44,12 @@ module Disqo
     # What the handler has last given to progress, or nil.
     attr_reader :progress_text # :nodoc:
 
+    # What the job does, for the log: its class in Active Job.
+    attr_writer :task # :nodoc:
+
+    # When the handler was first cancelled, and when it reached its time limit, by the clock of Timing; or nil.
+    attr_reader :cancelled_at, :timed_out_at # :nodoc:
+
     # Takes the connection that delivered the job, and an element of GETJOB's reply: queue, id, body, "nacks", n,
     # "additional-deliveries", n, "token", n, "tries", n, "kicks", n, "crashes", n. Disqo 0.2 sends no tries. Its
     # additional deliveries include jobs that no consumer has had, so only its nacks count.
@@ -54,7 +64,8 @@ module Disqo
       @kicks = counts.fetch("kicks", 0)
       @nacks = nacks
       @crashes = counts.fetch("crashes", 0)
-      @taken = @held = @timed_out = false
+      @taken = @held = false
+      @task = @cancelled_at = @timed_out_at = nil
       @spared_until = 0
       @reported_lost = @reported_stopping = false
       @lease_ends = Float::INFINITY
@@ -98,10 +109,17 @@ module Disqo
     # How commands name this delivery.
     def delivery = "#{id}:#{token}"
 
+    # The job's id for the log, with its task if that is known.
+    # @rbs () -> String
+    def name = @task.is_a?(String) ? "#{id} (#{Log.text(@task[0, TASK_MAX])})" : id # :nodoc:
+
+    # @rbs () -> String
+    def label = "job #{name} of queue #{Log.text(queue)}" # :nodoc:
+
     # Whether the job was cancelled, or another worker may have it by now. A long handler can ask this, and end early.
     # It becomes false again if the lease is renewed after an outage.
     def lost?
-      lost = @taken || @timed_out || (retries? && Timing.now > @lease_ends)
+      lost = @taken || timed_out? || (retries? && Timing.now > @lease_ends)
       @reported_lost ||= lost
       lost
     end
@@ -112,19 +130,25 @@ module Disqo
     # Whether the broker has said that this delivery is over.
     def taken? = @taken
 
-    def lose = @taken = true
+    def lose
+      @cancelled_at ||= Timing.now
+      @taken = true
+    end
 
     # Whether the handler has exceeded the worker's time limit, so that the worker reports this delivery as failed.
     # @rbs () -> bool
-    def timed_out? = @timed_out # :nodoc:
+    def timed_out? = !@timed_out_at.nil? # :nodoc:
 
     # @rbs () -> void
-    def time_out = @timed_out = true # :nodoc:
+    def time_out # :nodoc:
+      @cancelled_at ||= Timing.now
+      @timed_out_at = Timing.now
+    end
 
     # Asks the broker whether this delivery is over, for example after DELJOB. No new job may replace it then.
     # @rbs () -> bool
     def revoked?
-      return true if @taken || @timed_out
+      return true if @taken || timed_out?
       return false unless retries?
 
       @client.tell(self, "WORKING").zero? && lose

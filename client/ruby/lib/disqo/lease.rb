@@ -128,7 +128,7 @@ module Disqo
 
     def lose
       @job.lose
-      @client.logger.warn("disqo: job #{@job.id} of queue #{@job.queue} still runs here, but its lease is lost: " \
+      @client.logger.warn("disqo: #{@job.label} still runs here, but its lease is lost: " \
                           "it was cancelled, or another worker has it")
       nil
     end

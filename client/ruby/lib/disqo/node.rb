@@ -61,8 +61,9 @@ module Disqo
     # If the connection that was used last has ended, the older ones are not worth a check, which may take time.
     def take(limit, certain)
       connection = @mutex.synchronize { idle(limit).pop } or return connect(limit)
-      return connection if connection.ready?(certain)
+      return connection if !connection.stale? && connection.ready?(certain)
 
+      connection.close unless connection.closed?
       @mutex.synchronize { idle(limit).slice!(0..) }.each(&:close)
       connect(limit)
     end

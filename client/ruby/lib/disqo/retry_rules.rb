@@ -1,5 +1,7 @@
 # frozen_string_literal: true
 
+require_relative "log"
+
 module Disqo
   # RetryRules are the adapter's choices where versions 0.3 and 0.4 read the settings of a queue differently. A choice
   # that is nil means what it did in 0.4, with one warning. Threads can share the rules.
@@ -40,7 +42,7 @@ module Disqo
     # A worker has a fixed list of queues, which bounds the keys.
     def warn_once(topic, job, text)
       @mutex.synchronize do
-        @logger&.warn("disqo: in queue #{job.queue}, #{text}") unless @warned[[topic, job.queue]]
+        @logger&.warn("disqo: in queue #{Log.text(job.queue)}, #{text}") unless @warned[[topic, job.queue]]
         @warned[[topic, job.queue]] = true
       end
     end

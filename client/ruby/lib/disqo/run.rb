@@ -36,6 +36,7 @@ module Disqo
 
     # Returns what Active Job executes, or nil if the job must not run now.
     def data
+      job.task = stored["job_class"]
       early = stored[DUE].to_f - Time.now.to_f
       @ending = Postpone.new(early) if early.positive?
       @ending = Bury.new("its worker was lost #{lost_deliveries} times") if kills_its_workers?

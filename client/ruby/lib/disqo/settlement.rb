@@ -81,6 +81,10 @@ module Disqo
     # Returns a job that was not done. It uses up no try.
     def give_back = tell("NACK", "FREE")
 
+    # Like give_back, with a delay in whole seconds.
+    # @rbs (Integer) -> void
+    def give_back_for(seconds) = tell("NACK", "DELAY", seconds, "FREE") # :nodoc:
+
     # Returns the job after a delay. A job that would expire meanwhile gets a new TTL, unless its producer chose a short
     # TTL as a deadline. With group, the whole group waits.
     def postpone(seconds, group: false, for_room: false)
@@ -92,7 +96,7 @@ module Disqo
       if fields && !deadline? && fields["ttl"] <= delay + fields["retry"]
         prolong(fields, delay, group)
       elsif fields && fields["ttl"] <= delay
-        @logger.error("disqo: job #{@job.id} of queue #{@job.queue} is dead: it was postponed beyond its TTL")
+        @logger.error("disqo: #{@job.label} is dead: it was postponed beyond its TTL")
         bury("postponed beyond its TTL")
       else
         group ? rest_group(delay) : rest(delay, for_room)
@@ -135,7 +139,7 @@ module Disqo
     end
 
     def repeat_unchanged(delay, error)
-      @logger.error("disqo: the retry of job #{@job.id} of queue #{@job.queue} was not stored: #{error.message}")
+      @logger.error("disqo: the retry of #{@job.label} was not stored: #{error.message}")
       return bury("its retry was refused with #{error.code}") if error.is_a?(Refused) && error.permanent?
 
       postpone([delay, Retry::PAUSE].max, for_room: true)
@@ -153,7 +157,7 @@ module Disqo
     def rest_group(delay)
       persist("NACK", ["DELAY", delay, "FREE", "GROUP"])
     rescue Error => e
-      @logger.error("disqo: job #{@job.id} of queue #{@job.queue} is postponed without its group: #{e.message}")
+      @logger.error("disqo: #{@job.label} is postponed without its group: #{e.message}")
       tell("NACK", "DELAY", delay, "FREE")
     end
 
@@ -167,11 +171,11 @@ module Disqo
 
       drop_result("it has #{text.bytesize} bytes, and the limit is #{RESULT_MAX}")
     rescue StandardError, ScriptError, SystemStackError => e # the user's to_json can raise any of them
-      drop_result("#{e.class}: #{e.message}")
+      drop_result(Reason.first_line(e))
     end
 
     def drop_result(why)
-      @logger.error("disqo: job #{@job.id} of queue #{@job.queue} is acknowledged without its result: #{why}")
+      @logger.error("disqo: #{@job.label} is acknowledged without its result: #{why}")
       nil
     end
 
@@ -200,7 +204,7 @@ module Disqo
       add_successor(fields, delay)
       tell("ACKJOB")
     rescue Error => e
-      @logger.error("disqo: job #{@job.id} of queue #{@job.queue} cannot be postponed beyond its TTL: #{e.message}")
+      @logger.error("disqo: #{@job.label} cannot be postponed beyond its TTL: #{e.message}")
       nack("cannot be postponed beyond its TTL")
     end
 
@@ -210,7 +214,7 @@ module Disqo
 
       persist(command, options, token: token)
     rescue Error => e
-      @logger.error("disqo: no node took #{command} #{@job.id}, so the job comes again: #{e.message}")
+      @logger.error("disqo: no node took #{command} #{@job.name}, so the job comes again: #{e.message}")
     end
 
     # Repeats a command as long as that may help, but not after an error with a final code. Then it raises the error.

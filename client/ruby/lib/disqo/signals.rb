@@ -4,11 +4,18 @@ module Disqo
   # Signals traps signals for this process only. A forked child inherits the traps, so there the first signal restores
   # the earlier handler and is sent again. That needs no fork hook.
   class Signals
-    # @rbs (Array[String]) { () -> void } -> void
+    # The block gets the name of the signal, such as "INT".
+    # @rbs (Array[String]) { (String) -> void } -> void
     def initialize(names, &action)
       pid = Process.pid
-      @before = names.to_h { |name| [name, trap(name) { Process.pid == pid ? action.call : pass_on(name) }] }
+      @before = names.to_h do |name|
+        [name, trap(name) { |number| Process.pid == pid ? action.call(Signal.signame(number)) : pass_on(name) }]
+      end
     end
+
+    # Whether Ctrl-C is among the signals.
+    # @rbs () -> bool
+    def interrupt? = @before.keys.any? { |name| %w[INT SIGINT 2].include?(name.to_s) }
 
     # @rbs () -> void
     def restore = @before.each { |name, handler| trap(name, handler || "DEFAULT") }

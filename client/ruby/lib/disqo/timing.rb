@@ -13,6 +13,10 @@ module Disqo
     # A clock that only goes forward.
     def now = Process.clock_gettime(Process::CLOCK_MONOTONIC)
 
+    # The system's clock. Unlike now, it goes on while a virtual machine is suspended.
+    # @rbs () -> Float
+    def wall = Process.clock_gettime(Process::CLOCK_REALTIME)
+
     # Sleeps for so many seconds, or until the block returns true.
     def wait(seconds)
       over = now + seconds

@@ -2,12 +2,15 @@
 
 require_relative "client"
 require_relative "done_hook"
+require_relative "handlers"
 require_relative "isolation"
 require_relative "lease"
 require_relative "lease_watch"
+require_relative "log"
 require_relative "reason"
 require_relative "settlement"
 require_relative "signals"
+require_relative "stop"
 require_relative "supply"
 require_relative "time_limit"
 
@@ -25,7 +28,8 @@ module Disqo
     # Which interrupts reach a handler.
     EXPOSED = { Stopped => :immediate }.freeze
     SPARED = { Stopped => :never, TimedOut => :immediate }.freeze
-    private_constant :EXPOSED, :SPARED
+    STUCK_POLL = 0.25 # seconds between two looks for stuck handlers
+    private_constant :EXPOSED, :SPARED, :STUCK_POLL
 
     # The error of a job whose handler ended its thread, with Thread.exit or Thread#kill.
     class ThreadKilled < StandardError; end
@@ -52,29 +56,28 @@ module Disqo
       @stop_time = stop_time
       @time_limit = checked_limit(Options.value(time_limit))
       @ack_on_return = ack_on_return
-      @logger = logger
-      @done = DoneHook.new(done, logger)
+      @logger = Log.new(logger)
+      @done = DoneHook.new(done, @logger)
       @isolation = Isolation.new(self, last_try)
       @handler = handler
-      # Closing a queue is allowed in a signal handler. Unlike a pipe, it is not shared with a forked process.
-      @stop = Queue.new
-      @cut_off = false
+      @handlers = Handlers.new(threads, @logger)
+      @stop = Stop.new(@handlers, @logger, stop_time: stop_time, last_wait: LAST_WAIT)
       @running = []
       @succeeded = {} # by id: the settlements of jobs whose success no node has accepted yet
       @mutex = Mutex.new
     end
 
     # Gets and does jobs until stop is called or one of the signals comes. Then it waits for the jobs that run, and
-    # gives the others back. Raises an error only if the worker cannot work at all, for example because of a wrong
-    # password.
+    # gives the others back. It returns even if a handler ignores Stopped; that handler's thread runs on. Raises an
+    # error only if the worker cannot work at all, for example because of a wrong password.
     def run(signals: %w[INT TERM])
       @pid = Process.pid
-      traps = Signals.new(signals) { stop }
-      @stop_wait = Thread.new { @stop.pop } # joining it is a wait with a timeout
+      traps = Signals.new(signals) { |name| @stop.signal(name) }
+      @stop_wait = Thread.new { @stop.await } # joining it is a wait with a timeout
       @leases = LeaseWatch.new
       @threads.times { start_thread }
-      @stop_wait.join
-      finish
+      @handlers.check until @stop_wait.join(@time_limit && STUCK_POLL)
+      @stop.finish(@mutex.synchronize { @running }, ctrl_c: traps.interrupt?) { |lease| abandon(lease) }
       raise @error if @error
     ensure
       stop
@@ -84,15 +87,15 @@ module Disqo
 
     # Makes run end. A signal handler may call it.
     def stop
-      @stop.close
+      @stop.request
       nil
     end
 
     # Whether the worker takes no more jobs.
-    def stopping? = @stop.closed?
+    def stopping? = @stop.requested?
 
     # Whether the time to stop is over, so that handlers get Stopped.
-    def cut_off? = @cut_off
+    def cut_off? = @stop.cut_off?
 
     private
 
@@ -114,17 +117,11 @@ module Disqo
       end
     end
 
-    def finish
-      threads = @mutex.synchronize { @running }
-      join(threads, @stop_time)
-      @cut_off = true
-      threads.each { |thread| thread.raise(Stopped, "the worker stops") }
-      join(threads, LAST_WAIT)
-    end
-
-    def join(threads, seconds)
-      over = Timing.now + seconds
-      threads.each { |thread| thread.join([over - Timing.now, 0].max) }
+    # Gives a job back while its thread hangs on. That thread then treats the lease as lost.
+    # @rbs (Lease) -> void
+    def abandon(lease)
+      give_back(lease.job, lease)
+      lease.job.lose
     end
 
     # The life of a thread. If a handler kills it, another one takes its place.
@@ -151,8 +148,7 @@ module Disqo
     # Gets and does jobs, as long as the acknowledgement of one brings the next.
     # Returns the number of failures in a row.
     def step(failures)
-      job = @supply.take || (@supply.wait unless stopping?)
-      lease = (lease_of(job) if job)
+      lease = fetch
       lease = receive(lease.job, lease) while lease
       0
     rescue Refused => e
@@ -162,6 +158,12 @@ module Disqo
       failures + 1
     rescue Unreachable, Unanswered
       failures + 1
+    end
+
+    # @rbs () -> Lease?
+    def fetch
+      job = @supply.take || (@supply.wait unless stopping?)
+      lease_of(job) if job
     end
 
     # Makes a fetched job this worker's. Its lease is renewed from now on, even if the done hook keeps it waiting.
@@ -179,6 +181,7 @@ module Disqo
         earlier.complete
         return
       end
+      return defer(job, lease) unless @handlers.claim(lease)
       return perform(job, lease) if may_start?(job)
 
       give_back(job, lease)
@@ -187,8 +190,17 @@ module Disqo
       release(job)
     end
 
+    # Gives a job back whose earlier delivery still has a handler here.
+    # @rbs (Job, Lease) -> nil
+    def defer(job, lease)
+      lease.stop
+      settlement(job, lease.ends).give_back_for(@handlers.defer(job))
+      nil
+    end
+
     # @rbs (Job) -> void
     def release(job)
+      @handlers.release(job) unless exiting?
       @client.release(job) if job.held && !forked?
     end
 
@@ -201,6 +213,7 @@ module Disqo
     end
 
     def give_back(job, lease)
+      @handlers.release(job)
       lease.stop
       settlement(job, lease.ends).give_back
     end
@@ -208,7 +221,7 @@ module Disqo
     def perform(job, lease)
       started = Timing.now
       error = ThreadKilled.new("the handler's thread was killed") # unless handle returns
-      limit = (TimeLimit.new(@time_limit, job, @leases) { |excess| time_out(job, lease, excess) } if @time_limit)
+      limit = (start_limit(job, lease) if @time_limit)
       begin
         error = handle(job)
         leave_child(error) if forked?
@@ -216,6 +229,15 @@ module Disqo
         following = conclude(job, lease, limit, error, Timing.now - started) unless exiting?
       end
       following
+    end
+
+    # @rbs (Job, Lease) -> TimeLimit
+    def start_limit(job, lease)
+      thread = Thread.current
+      TimeLimit.new(@time_limit, job, @leases) do |excess|
+        @isolation.ignore(thread)
+        time_out(job, lease, excess)
+      end
     end
 
     # Runs in the thread of the TimeLimit, perhaps while the handler hangs on.
@@ -253,6 +275,7 @@ module Disqo
 
     # Reports how the job has ended, and returns the lease of the next one if that has brought one.
     def conclude(job, lease, limit, error, seconds)
+      @handlers.release(job)
       error = limit&.stop || error # the handler may have swallowed TimedOut, or wrapped it in another error
       stopped = stopped?(job, error)
       lease.stop
@@ -265,9 +288,10 @@ module Disqo
       following
     end
 
-    # If the hook ends its thread, the next job must not stay here.
+    # If the hook ends its thread or outlasts a stop, the next job must not stay here.
     # @rbs (Job, Float, Exception?, Lease?) -> void
     def call_hook(job, seconds, error, following)
+      @handlers.claim(following) if following
       @done.call(job, seconds, error)
       returned = true
     ensure
@@ -298,7 +322,7 @@ module Disqo
         log_end(job, error)
       elsif stopped || job.reported_lost?
         why = stopped ? "the worker stops" : "its lease was lost"
-        @logger.warn("disqo: job #{job.id} of queue #{job.queue} is given back, because #{why}")
+        @logger.warn("disqo: #{job.label} is given back, because #{why}")
         settlement.give_back
       elsif error.is_a?(Fail)
         settlement.fail_for_good(Reason.of(error))
@@ -312,7 +336,7 @@ module Disqo
     def complete(job, settlement)
       result = settlement.result
       @mutex.synchronize { @succeeded[job.id] = settlement }
-      accepted, following = @supply.acknowledge(job, result, free: free?)
+      accepted, following = @supply.acknowledge(job, result, free: free?(job))
       following = complete_alone(settlement, following) unless accepted
       lease_of(following) if following
     ensure
@@ -333,20 +357,20 @@ module Disqo
       release(returned) if returned # not earlier, because its connection may hold the finished job too
     end
 
-    # Whether this thread could start another job right after its report.
-    # @rbs () -> bool
-    def free? = @done.quick? && !stopping? && !@isolation.suspect_here?
+    # Whether this thread could start another job right after its report. Past a time limit, it has left the isolation.
+    # @rbs (Job) -> bool
+    def free?(job) = @done.quick? && !stopping? && !@isolation.suspect_here? && !job.timed_out?
 
     def log_failure(job, error)
       origin = (error.cause if error.is_a?(Bury)) || error
-      @logger.error("disqo: job #{job.id} of queue #{job.queue} failed, try #{job.tries + 1}: " \
-                    "#{Reason.first_line(error)} (#{origin.backtrace&.first})")
+      @logger.error("disqo: #{job.label} failed, try #{job.tries + 1}: " \
+                    "#{Reason.first_line(error)} (#{Log.text(origin.backtrace&.first)})")
     end
 
     # A delivery that is over cannot fail, and its handler may have ended for that reason.
     # @rbs (Job, Exception?) -> void
     def log_end(job, error)
-      @logger.info("disqo: job #{job.id} of queue #{job.queue} has ended without its lease" \
+      @logger.info("disqo: #{job.label} has ended without its lease" \
                    "#{": #{Reason.first_line(error)}" if error}")
     end
   end
