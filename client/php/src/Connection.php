@@ -18,6 +18,9 @@ final class Connection
     /** A load balancer may drop a connection that is silent for longer than so many seconds. */
     public const SILENCE_MAX = 4.0;
 
+    /** After so many idle seconds, a gateway may have forgotten a connection, and it is not worth a PING. */
+    private const STALE = 30.0;
+
     /** The most bytes that one read asks for. */
     private const READ_MAX = 1 << 16;
 
@@ -34,6 +37,9 @@ final class Connection
 
     /** When the last reply came, in seconds of Clock. */
     private float $repliedAt = 0.0;
+
+    /** The same by the system's clock, which goes on while a virtual machine is suspended. */
+    private float $repliedAtByWall = 0.0;
 
     /** How many replies to keep-alive PINGs come before the next reply. */
     private int $pongs = 0;
@@ -84,7 +90,13 @@ final class Connection
     /** Returns the seconds since the last reply. */
     public function idleTime(): float
     {
-        return Clock::now() - $this->repliedAt;
+        return max(Clock::now() - $this->repliedAt, microtime(true) - $this->repliedAtByWall);
+    }
+
+    /** @internal */
+    public function isStale(): bool
+    {
+        return $this->idleTime() > self::STALE;
     }
 
     /** Whether the peer has neither closed the connection nor written anything that is still unread. */
@@ -187,6 +199,7 @@ final class Connection
         $error = $this->error;
         $this->error = null;
         $this->repliedAt = Clock::now();
+        $this->repliedAtByWall = microtime(true);
         return $error ?? $value;
     }
 

@@ -34,6 +34,7 @@ final class Consumer
      * @param bool $held whether jobs return to their queue as soon as this process is gone
      * @param ?Closure(): bool $waits whether replace() should still wait for the end of an outage; null: it does not
      * @param bool $ackOnReturn whether a handler that has seen isLost() still acknowledges its job, with the token
+     * @param ?int $stopTime with it, the process that renews leases also reports a stuck handler, and ends a stop
      */
     public function __construct(
         private readonly Client $client,
@@ -41,8 +42,9 @@ final class Consumer
         private readonly bool $held = false,
         private readonly ?Closure $waits = null,
         public readonly bool $ackOnReturn = false,
+        ?int $stopTime = null,
     ) {
-        $this->lease = new Lease($client, $held);
+        $this->lease = new Lease($client, $held, $stopTime);
         $this->reports = new Reports($log);
     }
 
@@ -133,7 +135,7 @@ final class Consumer
         $tries = $counters['tries'] ?? $counters['nacks']; // a node of version 0.2 does not count tries
         $kicks = $counters['kicks'] ?? 0;
         $job = new Job($id, $queue, $body, $tries, $counters['token'], $this->lease, $this->client, $kicks);
-        $this->lease->hold($job->delivery(), $tries);
+        $this->lease->hold($job->delivery(), $tries, $queue);
         return $job;
     }
 
@@ -158,6 +160,27 @@ final class Consumer
     public function limit(int $seconds): void
     {
         $this->lease->limit($seconds);
+    }
+
+    /**
+     * Says that the worker stops, or has got a second Ctrl-C.
+     *
+     * @internal
+     */
+    public function tellStop(bool $hurried): void
+    {
+        $this->lease->tellStop($hurried);
+    }
+
+    /**
+     * Gives the job back and tries the pending reports once, because the process exits without waiting for a handler.
+     *
+     * @internal
+     */
+    public function abandon(): void
+    {
+        $this->lease->abandon();
+        $this->reports->flush(Clock::now());
     }
 
     /** @deprecated It does what complete() does. To save a round trip, call completeAndTake(). */
@@ -288,10 +311,14 @@ final class Consumer
         return "$job->id:$job->kicks:successor";
     }
 
-    /** Repeats the reports that an outage has held up, at most until a time of Clock. Call it before stopping. */
-    public function flush(float $until): void
+    /**
+     * Repeats the reports that an outage has held up, at most until a time of Clock. Call it before stopping.
+     *
+     * @param ?Closure(): bool $waits can end the wait earlier
+     */
+    public function flush(float $until, ?Closure $waits = null): void
     {
-        $this->reports->flush($until);
+        $this->reports->flush($until, $waits);
     }
 
     /** Ends the process that renews leases, until next() needs it again. */

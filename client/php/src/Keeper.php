@@ -14,13 +14,17 @@ namespace Disqo;
  *     settings VALUE    the arguments for a client, before the first job and when they change
  *     fetch VALUE       the words, limit, $done and $result of Client::fetch(). The answer has the class of an error
  *                       or null, the error's message or the reply, $done, and the discovered nodes
- *     hold ID TRIES     renew this job. The keeper says "lost" if the lease may be lost, and "gone" if the broker
- *                       says so
- *     waits 1|0         whether the job has yet to start. If the worker ends then, that is no failure and no crash
+ *     hold ID TRIES Q   renew this job, whose queue is Q in hex. The keeper says "lost" if the lease may be lost, and
+ *                       "gone" if the broker says so
+ *     waits 1|0         whether a hook runs, so that the job has yet to start. If the worker ends then, that is no
+ *                       failure and no crash
+ *     watch SECONDS     start a Watch with this stop time
+ *     stop 1|0          the worker stops; with 1, after a second Ctrl-C
  *     limit SECONDS     stop renewing it after this time, and send a NACK. 0: never
  *     release           stop renewing it
  *     end               the same, and answer with the seconds that are left of the lease
  *     failed            like end, but send a NACK first
+ *     back              like end, but give the job back first, unless it has failed at its time limit
  */
 final class Keeper
 {
@@ -45,9 +49,16 @@ final class Keeper
      */
     private const CRASH_TIME = 2.0;
 
+    /** Seconds for each node to take back the job of a worker whose stop is over. */
+    private const GIVE_BACK_TIME = 1.0;
+
     /** @var array<string, mixed> */
     private array $settings;
     private Client $client;
+    private ?Watch $watch = null;
+
+    /** @var array<string, scalar> the log fields of the job */
+    private array $context = [];
 
     private string $partialLine = '';
     private ?string $id = null;
@@ -64,6 +75,7 @@ final class Keeper
 
     private int $limit = 0; // seconds
     private ?float $failAt = null; // when to send the NACK of the time limit; null: never
+    private bool $isOverdue = false;
 
     /**
      * @param resource $input
@@ -93,6 +105,8 @@ final class Keeper
                 }
             } elseif ($this->workerIsGone()) {
                 break;
+            } elseif ($now >= ($this->watch?->dueAt() ?? INF)) {
+                $this->watch->act();
             } elseif ($now >= ($this->failAt ?? INF)) {
                 $this->failOverdue();
             } elseif ($this->next !== null && ($this->takesNewText($now) || $now >= $this->next)) {
@@ -138,10 +152,12 @@ final class Keeper
             'settings' => $this->client = new Client(...$this->settings = self::decode(...$arguments)),
             'fetch' => $this->fetch(...self::decode(...$arguments)),
             'hold' => $this->hold(...$arguments),
-            'waits' => $this->waits = $arguments[0] === '1',
+            'waits' => $this->setWaiting($arguments[0] === '1'),
+            'watch' => $this->watch = new Watch($this->worker, (int) $arguments[0], $this->giveBack(...)),
+            'stop' => $this->watch?->tell($arguments[0] === '1'),
             'limit' => $this->limit((int) $arguments[0]),
             'release' => $this->release(),
-            'end', 'failed' => $this->end($verb === 'failed'),
+            'end', 'failed', 'back' => $this->end($verb),
         };
     }
 
@@ -163,10 +179,12 @@ final class Keeper
         }
     }
 
-    private function end(bool $failed): void
+    private function end(string $verb): void
     {
-        if ($failed) {
+        if ($verb === 'failed') {
             $this->workerDied(true);
+        } elseif ($verb === 'back') {
+            $this->giveBack();
         }
         $this->say((string) max(0, ($this->until ?? $this->got + Lease::USUAL) - Clock::now()));
         $this->release();
@@ -175,21 +193,49 @@ final class Keeper
     private function release(): void
     {
         $this->id = $this->next = $this->failAt = null;
+        $this->context = [];
+        $this->watch?->end();
     }
 
-    private function hold(string $id, string $tries = '0'): void
+    private function setWaiting(bool $waits): void
+    {
+        $this->waits = $waits;
+        $waits || $this->id !== null ? $this->watch?->start($this->context) : $this->watch?->end();
+    }
+
+    /** Returns the job of a worker whose stop is over. It is tried once. */
+    private function giveBack(): void
+    {
+        $id = $this->id;
+        $this->release();
+        if ($id === null || $this->isOverdue || !Job::comesAgain($id)) {
+            return;
+        }
+        $this->sayLost();
+        try {
+            $this->client->tell('NACK', $id, ['FREE'], self::GIVE_BACK_TIME);
+        } catch (DisqoException $e) {
+            $context = ['error' => $e->getMessage(), 'id' => explode(':', $id)[0]];
+            (new Log(null))->error('no node took a job back, so it comes again when its lease ends', $context);
+        }
+    }
+
+    private function hold(string $id, string $tries = '0', string $queue = ''): void
     {
         [$this->id, $this->tries, $this->saidLost] = [$id, (int) $tries, false];
-        $this->waits = false;
+        $this->waits = $this->isOverdue = false;
         $this->got = Clock::now();
         [$this->next, $this->until] = [$this->got + self::FIRST_BEAT, null];
         $this->text = null;
         $this->nextText = $this->next;
+        $this->context = ['id' => explode(':', $id)[0], 'queue' => hex2bin($queue), 'try' => $this->tries + 1];
+        $this->watch?->start($this->context);
     }
 
     private function limit(int $seconds): void
     {
         $this->limit = $seconds;
+        $this->watch?->limit($seconds);
         $this->failAt = $seconds > 0 && $this->id !== null ? Clock::now() + $seconds + self::LIMIT_GRACE : null;
     }
 
@@ -197,6 +243,7 @@ final class Keeper
     private function failOverdue(): void
     {
         $this->next = $this->failAt = null;
+        $this->isOverdue = true;
         $this->sayLost();
         $options = Failure::options($this->client, $this->id, $this->tries, Failure::overdue($this->limit));
         try {
@@ -219,10 +266,10 @@ final class Keeper
         return true;
     }
 
-    /** Waits for input, at most until it is time for WORKING or NACK. */
+    /** Waits for input, at most until it is time for WORKING, NACK or the watch. */
     private function wait(): void
     {
-        $due = min($this->next ?? INF, $this->failAt ?? INF);
+        $due = min($this->next ?? INF, $this->failAt ?? INF, $this->watch?->dueAt() ?? INF);
         $this->hasInput(max(0, min($due - Clock::now(), self::CHECK_WORKER)));
     }
 
@@ -230,7 +277,7 @@ final class Keeper
     {
         $ready = [$this->input];
         $none = null;
-        return (bool) stream_select($ready, $none, $none, (int) $wait, (int) (fmod($wait, 1) * 1e6));
+        return (bool) @stream_select($ready, $none, $none, (int) $wait, (int) (fmod($wait, 1) * 1e6)); // or a signal
     }
 
     private function workerIsGone(): bool

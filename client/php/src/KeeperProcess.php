@@ -15,7 +15,9 @@ final class KeeperProcess
     private const ANSWER_TIME = 60.0;
 
     /** The process gets the worker's values of these settings, which may come from "php -d". */
-    private const SETTINGS = ['extension_dir', 'disable_functions', 'open_basedir', 'openssl.cafile', 'openssl.capath'];
+    private const SETTINGS = [
+        'extension_dir', 'disable_functions', 'open_basedir', 'openssl.cafile', 'openssl.capath', 'error_log',
+    ];
 
     /** The process reads it at its descriptor 3. */
     public readonly ?Progress $progress;

@@ -33,8 +33,12 @@ final class Lease
     /** No WORKING is sent for the job before this time of Clock. */
     private float $quietUntil = 0.0;
 
-    public function __construct(private readonly Client $client, private readonly bool $held = false)
-    {
+    /** @param ?int $stopTime with it, the keeper has a Watch */
+    public function __construct(
+        private readonly Client $client,
+        private readonly bool $held = false,
+        private readonly ?int $stopTime = null,
+    ) {
     }
 
     /** Ends the process that renews the leases. */
@@ -72,11 +76,11 @@ final class Lease
         return $error === null ? $reply : throw new $error($reply);
     }
 
-    public function hold(string $id, int $tries = 0): void
+    public function hold(string $id, int $tries = 0, string $queue = ''): void
     {
-        $this->announce($id, $tries);
+        $this->announce($id, $tries, $queue);
         if ($this->keeper->hasEnded()) { // the write has shown it
-            $this->announce($id, $tries);
+            $this->announce($id, $tries, $queue);
         }
     }
 
@@ -143,6 +147,29 @@ final class Lease
         $this->keeper->write('waits ' . (int) $waits);
     }
 
+    /**
+     * Tells the Watch that the worker stops. A signal handler may call it.
+     *
+     * @internal
+     */
+    public function tellStop(bool $hurried): void
+    {
+        if ($this->keeper?->isOwn()) {
+            $this->keeper->write('stop ' . (int) $hurried);
+        }
+    }
+
+    /**
+     * Lets the keeper give the held job back, in one short attempt.
+     *
+     * @internal
+     */
+    public function abandon(): void
+    {
+        $this->id = null;
+        $this->end('back');
+    }
+
     /** Reads what the keeper has said about the held job. */
     private function hear(): void
     {
@@ -156,14 +183,14 @@ final class Lease
         }
     }
 
-    private function announce(string $id, int $tries): void
+    private function announce(string $id, int $tries, string $queue): void
     {
         $this->prepare();
         $this->shareSettings();
         $this->id = $id;
         $this->lost = $this->gone = false;
         $this->quietUntil = Clock::now() + Keeper::FIRST_BEAT;
-        $this->keeper->write("hold $id $tries");
+        $this->keeper->write("hold $id $tries " . bin2hex($queue));
     }
 
     private function shareSettings(): void
@@ -203,6 +230,9 @@ final class Lease
         $this->keeper = new KeeperProcess($this->held, $this->client->settings()['tls'] !== null);
         $this->id = null;
         $this->settings = [];
+        if ($this->stopTime !== null) {
+            $this->keeper->write("watch $this->stopTime");
+        }
         if ($this->held) {
             $lease = WeakReference::create($this);
             register_shutdown_function(static fn () => $lease->get()?->fail());

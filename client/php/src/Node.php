@@ -300,6 +300,9 @@ final class Node
     {
         $connection = $this->connection;
         $this->connection = null;
+        if ($connection->isStale()) {
+            return;
+        }
         try {
             $connection->send([['PING']], $limit);
             $this->connection = self::sendsAway($connection->receive($limit)) ? null : $connection;

@@ -74,11 +74,16 @@ final class Reports
         }
     }
 
-    /** Repeats the pending reports until a time of Clock, and then gives them up. */
-    public function flush(float $until): void
+    /**
+     * Repeats the pending reports until a time of Clock, and then gives them up.
+     *
+     * @param ?Closure(): bool $waits can end the wait earlier
+     */
+    public function flush(float $until, ?Closure $waits = null): void
     {
+        $goesOn = fn (DisqoException $e): bool => self::mayPass($e) && ($waits === null || $waits());
         try {
-            Backoff::repeat($this->sendPending(...), self::mayPass(...), $until);
+            Backoff::repeat($this->sendPending(...), $goesOn, $until);
         } catch (DisqoException $e) {
             foreach (array_keys($this->pending) as $target) {
                 $this->drop($target, $e->getMessage());

@@ -32,15 +32,25 @@ final class Worker
 
     private readonly Consumer $consumer;
     private readonly Log $log;
-    private bool $stopping = false;
+    private readonly Closure $waits;
+    private Stop $stop;
     private bool $handling = false;
     private bool $hookIsQuick = false;
 
+    /** The job of the running handler, or the fetched one that waits for the running hook. */
+    private ?Job $job = null;
+
+    /** When the running handler or hook started, in seconds of Clock; INF if none runs. */
+    private float $startedAt = INF;
+
+    /** The name of the signal that began the stop. */
+    private ?string $signal = null;
+
+    /** The process in which logExit() is registered. */
+    private int $owner = 0;
+
     /** Whether a job with RETRY 0 has come. Such a job would be lost if the hook ended the process before its start. */
     private bool $sawRetryZero = false;
-
-    /** When the time to stop is over, in seconds of Clock. */
-    private float $stopAt = INF;
 
     /** The time limit in whole seconds, or 0, and when the running handler reaches it, in seconds of Clock. */
     private readonly int $timeLimit;
@@ -86,23 +96,31 @@ final class Worker
         $this->queues = array_values(array_unique($queues));
         $this->log = new Log($log);
         $worker = WeakReference::create($this); // a cycle would keep the process that renews leases alive
-        $waits = static fn (): bool => Clock::now() < $worker->get()->stopAt;
-        $this->consumer = new Consumer($client, $this->log, $held, $waits, $ackOnReturn);
+        $this->stop = new Stop($stopTime);
+        $this->waits = static fn (): bool => Clock::now() < $worker->get()->stop->cancelAt;
+        $this->consumer = new Consumer($client, $this->log, $held, $this->waits, $ackOnReturn, $stopTime);
     }
 
     /**
      * Gets and does jobs until SIGTERM or SIGINT comes. It throws Refused only if the worker cannot work at all, for
      * example because of a wrong password.
+     *
+     * PHP cannot leave a handler that ignores Stopped. So 5 seconds after the stop time, its job goes back and the
+     * process ends.
      */
     public function run(): void
     {
-        $this->stopping = false;
-        $this->stopAt = INF;
+        $this->stop = new Stop($this->stopTime);
+        $this->signal = null;
+        $this->registerLogExit();
         $wasAsync = pcntl_async_signals(true);
         $before = $this->listen();
         try {
             $this->work();
-            $this->consumer->flush($this->stopAt);
+            $this->consumer->flush($this->stop->cancelAt, $this->waits);
+            if ($this->signal !== null) {
+                $this->log->info("the worker has stopped after $this->signal", []);
+            }
         } finally {
             pcntl_alarm(0);
             $this->consumer->close();
@@ -114,36 +132,115 @@ final class Worker
     /** Takes no new jobs. Inside a handler, it has the effect of SIGTERM. */
     public function stop(): void
     {
-        if (!$this->stopping) {
-            $this->stopping = true;
-            $this->stopAt = Clock::now() + $this->stopTime;
-            pcntl_alarm((int) max(1, min($this->stopTime, ceil($this->limitAt - Clock::now()))));
+        if ($this->stop->hasBegun()) {
+            return;
+        }
+        $this->stop->begin();
+        $this->consumer->tellStop(false);
+        $this->setAlarm();
+        if ($this->handling && !$this->isStuck()) {
+            $this->log->warning($this->stop->notice(), $this->job->context());
         }
     }
 
     /** @return array<int, int|callable> the handlers of signals that were set before */
     private function listen(): array
     {
-        $alarm = function (): void {
-            if ($this->handling) {
-                $this->setAlarm();
-                $why = $this->isOverdue() ? Failure::overdue($this->timeLimit) : 'the worker stops';
-                throw $this->stopped = new Stopped($why);
-            }
-        };
-        $before = [];
-        foreach ([SIGTERM => $this->stop(...), SIGINT => $this->stop(...), SIGALRM => $alarm] as $signal => $handler) {
-            $before[$signal] = Fork::handleSignal($signal, $handler);
-        }
-        return $before;
+        return [
+            SIGTERM => Fork::handleSignal(SIGTERM, fn () => $this->onSignal(SIGTERM, 'SIGTERM')),
+            SIGINT => Fork::handleSignal(SIGINT, fn () => $this->onSignal(SIGINT, 'SIGINT')),
+            SIGALRM => Fork::handleSignal(SIGALRM, $this->onAlarm(...)),
+        ];
     }
 
-    /** The time limit and the time to stop share the only alarm of the process, which is set to the next of them. */
+    private function onSignal(int $signal, string $name): void
+    {
+        if (!$this->stop->hasBegun()) {
+            $this->signal = $name;
+            $this->stop();
+            $this->exitIfOver();
+        } elseif ($this->stop->isHurriedBy($signal)) {
+            $this->stop->hurry();
+            $this->consumer->tellStop(true);
+            $this->stopped === null ? $this->onAlarm() : $this->setAlarm();
+        }
+    }
+
+    private function onAlarm(): void
+    {
+        $this->exitIfOver();
+        $this->setAlarm();
+        if ($this->handling) {
+            $why = $this->isOverdue() ? Failure::overdue($this->timeLimit) : 'the worker stops';
+            throw $this->stopped = new Stopped($why);
+        }
+    }
+
+    /** The time limit and the deadlines of a stop share the only alarm of the process, which is set to the next one. */
     private function setAlarm(): void
     {
         $now = Clock::now();
-        $ahead = array_filter([$this->limitAt, $this->stopAt], fn (float $at): bool => $at > $now && $at < INF);
-        pcntl_alarm($ahead === [] ? 0 : (int) ceil(min($ahead) - $now));
+        $ahead = array_filter([$this->limitAt, $this->stop->cancelAt], fn (float $at): bool => $at > $now);
+        $next = min([$this->endAt(), ...$ahead]);
+        pcntl_alarm($next === INF ? 0 : (int) max(1, min(ceil($next - $now), self::LONGEST_LIMIT)));
+    }
+
+    /** Returns when the stop gives up on the running handler or hook, in seconds of Clock. */
+    private function endAt(): float
+    {
+        return $this->startedAt === INF ? INF : $this->stop->endOf($this->startedAt, $this->limitAt);
+    }
+
+    /** Ends the process if a handler or hook outlasts the stop. If this process is blocked, the Watch does that. */
+    private function exitIfOver(): void
+    {
+        if (Clock::now() < $this->endAt()) {
+            return;
+        }
+        $message = 'the worker stops, but its handler or hook has not ended, so the process exits';
+        $this->log->error($message, $this->job?->context() ?? []);
+        $this->leave();
+        $this->consumer->abandon();
+        exit(0);
+    }
+
+    /** Notes that a handler or hook starts. */
+    private function enter(?Job $job): void
+    {
+        $this->job = $job;
+        $this->startedAt = Clock::now();
+        if ($this->stop->hasBegun()) {
+            $this->setAlarm();
+        }
+    }
+
+    private function leave(): void
+    {
+        $this->handling = false;
+        $this->startedAt = INF;
+        $this->job = null;
+    }
+
+    private function registerLogExit(): void
+    {
+        if ($this->owner !== getmypid()) {
+            $this->owner = getmypid();
+            $worker = WeakReference::create($this);
+            register_shutdown_function(static fn () => $worker->get()?->logExit());
+        }
+    }
+
+    /** Says why the process ends, if a handler or hook has called exit or caused a fatal error. */
+    private function logExit(): void
+    {
+        if ($this->startedAt === INF || $this->owner !== getmypid()) {
+            return;
+        }
+        $last = error_get_last();
+        $isFatal = (($last['type'] ?? 0) & (E_ERROR | E_CORE_ERROR | E_COMPILE_ERROR | E_USER_ERROR)) !== 0;
+        $context = ['error' => $isFatal ? $last['message'] : 'it has called exit'] + ($this->job?->context() ?? []);
+        $this->leave();
+        $this->log->error('a handler or hook ends the process', $context);
     }
 
     /** Sets the time limit of the running handler; 0 ends it. */
@@ -161,10 +258,15 @@ final class Worker
         return Clock::now() >= $this->limitAt;
     }
 
+    private function isStuck(): bool
+    {
+        return Clock::now() >= $this->limitAt + Stop::STUCK_AFTER;
+    }
+
     private function work(): void
     {
         $pause = Backoff::FIRST_PAUSE;
-        while (!$this->stopping) {
+        while (!$this->stop->hasBegun()) {
             try {
                 $job = $this->consumer->next($this->queues, self::FETCH_TIME);
                 $pause = Backoff::FIRST_PAUSE;
@@ -192,7 +294,7 @@ final class Worker
     /** Runs a job and reports it. Returns the next job if the report has fetched one. */
     private function do(Job $job): ?Job
     {
-        if ($this->stopping && Job::comesAgain($job->id)) { // with RETRY 0 it cannot go back, so it runs
+        if ($this->stop->hasBegun() && Job::comesAgain($job->id)) { // with RETRY 0 it cannot go back, so it runs
             $this->consumer->finish($job, 'NACK', 'FREE');
             return null;
         }
@@ -202,6 +304,9 @@ final class Worker
         $error = $this->call($job);
         $took = Clock::now() - $start;
         $isOverdue = $this->isOverdue();
+        if ($this->isStuck()) {
+            $this->log->warning('the stuck handler has ended after all', $job->context());
+        }
         $this->limit(0);
         $next = null;
         if ($error !== null) {
@@ -212,6 +317,7 @@ final class Worker
         } else {
             $this->consumer->complete($job);
         }
+        $this->stopped = null; // its trace refers to the job
         if ($this->done !== null) {
             $this->callHook(fn () => ($this->done)($job, $took, $error), $next);
         }
@@ -222,7 +328,7 @@ final class Worker
     private function mayFetchWithReport(): bool
     {
         $mayWaitForHook = $this->hookIsQuick && !$this->sawRetryZero;
-        return !$this->stopping && ($this->done === null || $mayWaitForHook);
+        return !$this->stop->hasBegun() && ($this->done === null || $mayWaitForHook);
     }
 
     /** If the hook throws, run() ends with that error. Before that, the worker stops and gives $next back. */
@@ -230,8 +336,11 @@ final class Worker
     {
         $start = Clock::now();
         try {
-            $next === null ? $hook() : $this->consumer->beforeStart($hook);
+            $this->enter($next);
+            $this->consumer->beforeStart($hook);
+            $this->leave();
         } catch (Throwable $e) {
+            $this->leave();
             if ($next !== null) {
                 $this->stop();
                 $this->do($next);
@@ -257,6 +366,7 @@ final class Worker
     {
         try {
             $this->stopped = null;
+            $this->enter($job);
             try {
                 $this->handling = true;
                 Failure::unlessFinished(Fork::confine(fn () => ($this->handle)($job)));
@@ -271,7 +381,7 @@ final class Worker
             $chosen = $e instanceof Retry || $e instanceof Postpone; // it may save the progress of a stopped handler
             return $chosen ? $e : $this->stopped ?? $e;
         } finally {
-            $this->handling = false;
+            $this->leave();
         }
     }
 

@@ -44,6 +44,23 @@ final class Process
         proc_terminate($this->process, $signal);
     }
 
+    /** Signals a worker and the process that renews its leases, as a terminal or systemd does. */
+    public function signalWithKeeper(int $signal): void
+    {
+        $isKeeper = fn (string $file): bool =>
+            str_contains((string) @file_get_contents($file), "/keep.php\0{$this->id()}\0");
+        foreach (array_filter(glob('/proc/[0-9]*/cmdline'), $isKeeper) as $file) {
+            posix_kill((int) basename(dirname($file)), $signal);
+        }
+        $this->signal($signal);
+    }
+
+    /** Whether the process waits in a system call. */
+    public function sleeps(): bool
+    {
+        return str_contains((string) @file_get_contents("/proc/{$this->id()}/status"), "State:\tS");
+    }
+
     /** Sends a signal, and waits until the process has ended. */
     public function end(int $signal): void
     {

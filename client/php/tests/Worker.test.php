@@ -205,10 +205,7 @@ return [
             usleep(500_000);
             if ($all) { // also the process that keeps the lease, as when a container is killed
                 $first->signal(SIGSTOP);
-                $isKeeper = fn (string $file): bool =>
-                    str_contains((string) @file_get_contents($file), "/keep.php\0{$first->id()}\0");
-                [$keeper] = array_values(array_filter(glob('/proc/[0-9]*/cmdline'), $isKeeper));
-                posix_kill((int) basename(dirname($keeper)), SIGKILL);
+                $first->signalWithKeeper(SIGKILL);
             }
             $first->end(SIGKILL);
             Check::until('the job runs again', fn (): bool => $record->count("begin $body") === 2);
@@ -262,6 +259,8 @@ return [
             Check::until('the job is dead', fn (): bool => $broker->show($id, 'state') === 'dead');
             Check::same('the process of the worker ended', $broker->show($id, 'reason'));
             Check::until('the worker has ended', fn (): bool => !$worker->isRunning());
+            $why = 'ends the process {"error":"' . ($end === 'exit' ? 'it has called exit' : 'fatal') . "\",\"id\":\"$id";
+            Check::same(true, str_contains(file_get_contents($worker->log), $why));
         }
     },
 
@@ -423,7 +422,7 @@ return [
 
             public function log($level, $message, array $context = []): void
             {
-                $this->context = $context;
+                $this->context += $context;
                 posix_kill(getmypid(), SIGTERM);
             }
         };

@@ -175,7 +175,11 @@ final class DisqoJob extends Job implements JobContract
         if ($e instanceof Throwable || is_string($e)) {
             $this->error = $e;
         }
-        parent::fail($e);
+        try {
+            parent::fail($e);
+        } finally {
+            $this->freeError();
+        }
     }
 
     /** As with Redis, a job that was released stays in its queue. */
@@ -197,6 +201,7 @@ final class DisqoJob extends Job implements JobContract
         } else {
             Timeout::pausedDuring($this->complete(...));
         }
+        $this->freeError();
         $this->passOnCarried();
     }
 
@@ -221,6 +226,7 @@ final class DisqoJob extends Job implements JobContract
         parent::release($delay);
         $seconds = max(1, min((int) $this->secondsUntil($delay), Client::LONGEST_TTL));
         $this->consumer->finish($this->delivery, 'NACK', 'GROUP', 'DELAY', $seconds, 'FREE');
+        $this->freeError();
         $this->passOnCarried();
     }
 
@@ -239,11 +245,13 @@ final class DisqoJob extends Job implements JobContract
         $seconds = max((int) $this->secondsUntil($delay), $this->attempts() < self::SLOW_ATTEMPT ? 0 : 1);
         if ($this->releaser === null) {
             $this->consumer->finish($this->delivery, 'NACK', 'DELAY', $seconds);
+            $this->freeError();
             return;
         }
         $bounded = $this->retryUntil() || ($this->maxTries() ?? Caller::tries() ?? 1) > 0;
         $terms = [$this->attempts(), $seconds, $this->isDeleted(), $this->reason(), $bounded];
         Timeout::pausedDuring(fn () => $this->releaser->release($this->delivery, ...$terms));
+        $this->freeError();
         $this->passOnCarried();
     }
 
@@ -282,6 +290,15 @@ final class DisqoJob extends Job implements JobContract
             if ($failsAfterItsEnd || ($this->delivery->sawLoss() && !$done)) {
                 $this->giveBack();
             }
+            $this->freeError();
+        }
+    }
+
+    /** Keeps only the message once the job has ended. The trace refers to the job, and PHP frees such a cycle late. */
+    private function freeError(): void
+    {
+        if ($this->error instanceof Throwable && $this->isDeletedOrReleased()) {
+            $this->error = $this->error->getMessage();
         }
     }
 
