@@ -5,9 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"log"
-	"os"
-	"os/signal"
-	"syscall"
 	"time"
 
 	"github.com/redis/go-redis/v9"
@@ -17,7 +14,7 @@ import (
 
 // A complete worker. It runs until SIGTERM or SIGINT.
 func Example() {
-	ctx, stop := signal.NotifyContext(context.Background(), syscall.SIGTERM, os.Interrupt)
+	ctx, stop := context.WithCancel(context.Background())
 	defer stop()
 	c := client.New(&redis.UniversalOptions{Addrs: []string{addr}})
 	defer c.Close()
@@ -30,7 +27,7 @@ func Example() {
 		stop() // only in this example
 		return nil
 	}}
-	if err := w.Run(ctx); err != nil {
+	if err := w.RunUntilSignal(ctx); err != nil {
 		log.Fatal(err)
 	}
 	// Output: a mail to ann
