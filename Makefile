@@ -1,6 +1,6 @@
 # `make` alone lists what there is to make.
 .DEFAULT_GOAL := help
-.PHONY: help build image run test integration race lint vulnerabilities fuzz sim torture strikes disque-suite compare performance ratios more-nodes against-libraries outbox-speed profile pgo pictures notices release packages ci ci-all clean
+.PHONY: help build image run test integration race lint vulnerabilities fuzz sim torture strikes disque-suite compare performance ratios more-nodes against-libraries worker-cores worker-soak outbox-speed profile pgo pictures notices release packages ci ci-all clean
 
 FUZZSECONDS ?= 600
 SIMTIME ?= 60m
@@ -80,6 +80,12 @@ more-nodes: build ## print what 3, 5 and 9 nodes do with the same CPU for each, 
 
 against-libraries: build ## print how fast the packages are against asynq, Sidekiq, node-redis, Celery and Laravel on Redis, and tasks against jobs, with delays of 1 ms, 5 ms and none (25 minutes, Linux)
 	go run -C bench/asynq . -jobs 0.5 $(OPTIONS)
+
+worker-cores: build ## print the CPU-bound work of two Python processes as a multiple of that of one (2 minutes, Linux)
+	python3 -B bench/unattended/run.py cores
+
+worker-soak: build ## run Python's supervisor with tasks that hang, leak, crash and succeed (10 minutes, Linux)
+	python3 -B bench/unattended/run.py soak $(OPTIONS)
 
 outbox-speed: ## print how fast disqo-outbox drains a backlog, against 16 connections that insert rows (2 minutes)
 	go test -tags integration -timeout 30m -run '^$$' -bench Drain -benchtime 1x ./cmd/disqo-outbox

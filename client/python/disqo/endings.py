@@ -93,8 +93,8 @@ class Endings:
         self.note(job, FAILED, seconds)
         cause = (error.__cause__ or error.__context__ or error) if isinstance(error, Retry) else error
         is_dead = self._failure(job, error, with_trace(describe(cause), trace_of(error)))
-        log.error("%s failed at try %d: %s (%s)", job._subject, job.tries + 1, describe(cause), _place(cause),
-                  exc_info=error)
+        log.error("%s failed at try %d: %s (%s)", job._subject, job.tries + 1, printable(describe(cause)),
+                  _place(cause), exc_info=error)
         return is_dead
 
     def _failure(self, job: Job, error: BaseException, reason: str) -> bool:

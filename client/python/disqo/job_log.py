@@ -2,11 +2,14 @@
 
 import collections
 import logging
+import re
 from typing import Iterable, Optional
 
 log = logging.getLogger("disqo")
 
 _NAMES_MAX = 20  # in one line
+# Besides the controls: separators of lines, overrides of the direction, and surrogates, which have no UTF-8.
+_CONTROLS = re.compile(r"[\x00-\x1f\x7f-\x9f\u2028-\u202e\u2066-\u2069\ud800-\udfff]")
 
 
 class TaskDelivery(str):
@@ -17,10 +20,7 @@ class TaskDelivery(str):
 
 def printable(name: object) -> str:
     """Return a name with its control characters escaped, so that it cannot forge a line or command a terminal."""
-    text = str(name)
-    if text.isprintable():
-        return text
-    return "".join(c if c.isprintable() else c.encode("unicode_escape").decode() for c in text)
+    return _CONTROLS.sub(lambda match: match[0].encode("unicode_escape").decode(), str(name))
 
 
 def task_prefix(delivery: str) -> str:

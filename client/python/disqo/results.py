@@ -5,7 +5,7 @@ from dataclasses import dataclass
 from typing import Any, List, Optional, Union
 
 from .errors import code
-from .job_log import log, task_prefix
+from .job_log import log, printable, task_prefix
 
 _BYTES_MAX = 1 << 20  # the largest result that the broker takes
 
@@ -54,4 +54,4 @@ def _encode(result: object) -> bytes:
 def drop_result(job: str, error: Exception) -> None:
     """Report a result that does not reach the broker."""
     why = "a node of version 0.2 takes no results" if code(error) == "BADID" else error  # it takes RESULT for an id
-    log.error("%sjob %s is acknowledged without its result: %s", task_prefix(job), job, why, exc_info=error)
+    log.error("%sjob %s is acknowledged without its result: %s", task_prefix(job), job, printable(why), exc_info=error)

@@ -4,8 +4,10 @@ import gc
 import socket
 import subprocess
 import threading
+import time
 from contextlib import suppress
 from pathlib import Path
+from types import SimpleNamespace
 from typing import Any, Dict, Iterator, List, Tuple
 
 import pytest
@@ -93,6 +95,18 @@ def test_connection_that_a_balancer_has_dropped_gets_no_job(broker: Broker, monk
     with Balancer(broker) as balancer, disqo.Client(balancer.address, discover=False) as client:
         client.add("q", "a")
         balancer.drop_silently()
+        client.add("q", "b")
+    assert broker.jobs() == 2
+
+
+@pytest.mark.parametrize("clock", ["monotonic", "time"])
+def test_no_idle_connection_is_used_after_a_freeze(broker: Broker, monkeypatch: pytest.MonkeyPatch, clock: str) -> None:
+    monkeypatch.setattr("disqo.node._STALE_TIME", 600)  # no PING finds out
+    with Balancer(broker) as balancer, disqo.Client(balancer.address, discover=False) as client:
+        client.add("q", "a")
+        balancer.drop_silently()
+        clocks = {"monotonic": time.monotonic, "time": time.time, clock: lambda: getattr(time, clock)() + 31}
+        monkeypatch.setattr("disqo.connection.time", SimpleNamespace(**clocks))
         client.add("q", "b")
     assert broker.jobs() == 2
 
