@@ -1,5 +1,6 @@
 import type { Job } from './job';
 import { labelOf, Log } from './log';
+import { hasCode } from './problems';
 import type { Report } from './reporter';
 import { summaryOf } from './text';
 import { within } from './time';
@@ -30,8 +31,7 @@ export class DeadHook {
   private async call(job: Job, error: unknown, isFinal: boolean): Promise<void> {
     this.pending++;
     try {
-      // A dead job stays, so SHOW can follow the report. If it finds nothing, a later try has ended the job.
-      if (isFinal || await job.isLastTry().catch(() => false)) {
+      if (isFinal || await this.wasLastTry(job)) {
         await this.onDead(job, error);
       }
     } catch (thrown) {
@@ -40,6 +40,18 @@ export class DeadHook {
       if (--this.pending === 0) {
         this.onIdle?.();
       }
+    }
+  }
+
+  /** A dead job stays, so SHOW can follow the report. If it finds nothing, a later try has ended the job. */
+  private async wasLastTry(job: Job): Promise<boolean> {
+    try {
+      return await job.isLastTry();
+    } catch (error) {
+      if (!hasCode(error, 'NOJOB', 'NOPERM')) { // the judge warns of a missing right, and only once
+        this.log.warn(`${labelOf(job)} may be dead, but onDead is not called: ${summaryOf(error)}`);
+      }
+      return false;
     }
   }
 }

@@ -170,6 +170,15 @@ test('onDead waits for a report that has to be repeated', async (t) => {
   assert.equal(await new Promise((resolve) => work(assert.fail, { onDead: () => resolve(proxy.lines(/^NACK /).length) })), 3);
 });
 
+test('the log says when onDead may have missed a job', async (t) => {
+  const { client, proxy, work } = await start(t);
+  const log = recorder();
+  proxy.rule = (line) => line.startsWith('SHOW') && 'TRYAGAIN later';
+  await client.add('q', 'x', { maxTries: 1 });
+  work(() => assert.fail(), { log, onDead() {} });
+  await log.gets(/may be dead, but onDead is not called: .*TRYAGAIN/);
+});
+
 test('without onDead, a first failure costs no SHOW', async (t) => {
   const { client, proxy, work } = await start(t);
   work(() => assert.fail());
