@@ -167,6 +167,6 @@ module Disqo
     def cut_off? = !@worker.nil? && @worker.cut_off? && Timing.now >= @spared_until
 
     # Whether the job comes again if it is not acknowledged. The last digit of its id says so.
-    def retries? = id[-1].hex.odd?
+    def retries? = @retries ||= id[-1].hex.odd?
   end
 end
