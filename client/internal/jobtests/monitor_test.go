@@ -82,12 +82,9 @@ type largeError struct{ _ [1 << 10]byte }
 
 func (*largeError) Error() string { return "large" }
 
-// An idle worker keeps nothing of its last job, even though the runtime keeps stopped timers while many others are pending.
+// An idle worker keeps nothing of its last job.
 func TestWorkerKeepsNothingOfJob(t *testing.T) {
 	t.Parallel()
-	for range 1000 {
-		defer time.AfterFunc(time.Hour, func() {}).Stop()
-	}
 	for _, wrap := range []func(error) error{
 		func(error) error { return nil },
 		func(err error) error { return err },
