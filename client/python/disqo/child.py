@@ -1,15 +1,18 @@
 """A worker's process, as its supervisor sees it."""
 
+import fcntl
 import json
 import math
 import os
 import signal
 import socket
+import sys
 import time
-from contextlib import suppress
+from contextlib import ExitStack, suppress
 from typing import List, Optional
 
-from .supervised import HURRY, LINK_VARIABLE, Report
+from .culprits import Culprits
+from .supervised import HURRY, LINK_VARIABLE, RETIRE, Report
 from .watch import Status
 
 _READ_SIZE = 1 << 16
@@ -18,16 +21,20 @@ _READ_SIZE = 1 << 16
 class Child:
     """Starts a process in a session of its own. So Ctrl-C reaches only the supervisor, and kill() ends its children."""
 
-    def __init__(self, command: List[str]) -> None:
-        self.socket, theirs = socket.socketpair()
-        with theirs:
-            theirs.set_inheritable(True)
-            environment = {**os.environ, LINK_VARIABLE: str(theirs.fileno())}
-            try:
-                self.pid = os.posix_spawn(command[0], command, environment, setsid=True)
-            except OSError:
-                self.socket.close()
-                raise
+    def __init__(self, command: List[str], culprits: Culprits) -> None:
+        with ExitStack() as kept, ExitStack() as passed:
+            self.socket, theirs = socket.socketpair()
+            kept.enter_context(self.socket)
+            passed.enter_context(theirs)
+            lifeline, own_end = os.pipe()
+            kept.callback(os.close, own_end)
+            passed.callback(os.close, lifeline)
+            for descriptor in theirs.fileno(), lifeline:
+                os.set_inheritable(descriptor, True)
+            environment = {**os.environ, LINK_VARIABLE: f"{theirs.fileno()} {culprits.descriptor}"}
+            self.pid = os.posix_spawn(command[0], command, environment, setsid=True)
+            _kill_at_end_of(lifeline, self.pid)
+            self.close = kept.pop_all().close
         self.socket.setblocking(False)
         self.is_connected = True
         self.born = time.monotonic()
@@ -69,6 +76,11 @@ class Child:
             os.kill(self.pid, signal.SIGTERM)
         self.kill_at = min(self.kill_at, time.monotonic() + within)
 
+    def retire(self) -> None:
+        """Tell the process to take no more tasks."""
+        with suppress(OSError):
+            self.socket.send(RETIRE)
+
     def hurry(self, within: float) -> None:
         """Pass on a second Ctrl-C."""
         self.stop(within)
@@ -80,3 +92,15 @@ class Child:
         self.is_killed = True
         with suppress(ProcessLookupError, PermissionError):
             os.killpg(self.pid, signal.SIGKILL)
+
+
+def _kill_at_end_of(pipe: int, group: int) -> None:
+    """Let Linux kill a process group when the supervisor's end of a pipe closes, even while a task holds the GIL.
+
+    Elsewhere, a worker ends when it notices that its socket has closed.
+    """
+    if sys.platform == "linux":
+        with suppress(OSError):  # a sandbox may lack this, and the process may be gone
+            fcntl.fcntl(pipe, fcntl.F_SETOWN, -group)
+            fcntl.fcntl(pipe, fcntl.F_SETSIG, signal.SIGKILL)
+            fcntl.fcntl(pipe, fcntl.F_SETFL, os.O_ASYNC)

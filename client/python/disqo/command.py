@@ -38,7 +38,7 @@ def run_worker(app: App, args: argparse.Namespace, link: Optional[Link]) -> int:
     with stop_on_signals(worker._shift.on_signal), observer:
         log.info("worker starts with %d handlers; queues: %s; tasks: %s", status().handlers,
                  printable(", ".join(worker._queues)), printable(", ".join(app._registry.functions)) or "none")
-        exit.status = _run(worker)
+        exit.status = _run(worker, is_supervised=link is not None)
         worker._shift.ended = worker._shift.ended or time.monotonic()
     return exit.status
 
@@ -56,7 +56,7 @@ def _worker_of(app: App, args: argparse.Namespace, is_supervised: bool) -> TaskW
     return worker
 
 
-def _run(worker: TaskWorker) -> int:
+def _run(worker: TaskWorker, is_supervised: bool) -> int:
     try:
         worker.run()
     except DisqoError as e:
@@ -65,7 +65,7 @@ def _run(worker: TaskWorker) -> int:
     except BaseException as e:  # also the SystemExit of a hook
         say_failure(f"worker cannot work: {describe(e)}", e)
         return 1
-    number = worker._shift.signal
+    number = None if is_supervised else worker._shift.signal
     log.info("worker has stopped%s", f" after {signal_name(number)}" if number else "")
     return 0
 
@@ -86,9 +86,16 @@ class _Exit:
         with suppress(RuntimeError):  # Python 3.12 starts no thread while it exits
             threading.Timer(_FAREWELL_TIME, os._exit, [self.status]).start()  # a stuck thread may hold a lock
         try:
-            threads = [thread.name for thread in threading.enumerate() if thread.is_alive() and not thread.daemon]
-            log.warning("worker exits without waiting longer for its threads: %s", listing(threads) or "MainThread")
+            log.warning("worker exits without waiting longer for %s", self._awaited())
             sys.stdout.flush()
             sys.stderr.flush()
         finally:
             os._exit(self.status)
+
+    def _awaited(self) -> str:
+        if self._shift.running:
+            return "the broker"
+        if not self._shift.closed:
+            return "on_stop" if self._shift.ended else "on_start"
+        threads = [thread.name for thread in threading.enumerate() if thread.is_alive() and not thread.daemon]
+        return f"these threads: {listing(threads)}" if threads else "the interpreter"

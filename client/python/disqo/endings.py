@@ -79,6 +79,12 @@ class Endings:
             log.error("%s failed at try %d: %s", job._subject, job.tries + 1, entry.overrun, exc_info=entry.overrun)
         return is_dead
 
+    def held_up(self, job: Job, entry: Entry) -> None:
+        """Give back a job whose coroutine cannot run."""
+        self.note(job, INTERRUPTED, time.monotonic() - entry.started)
+        log.warning("%s goes back to its queue, because another job blocks the event loop", job._subject)
+        give_back(self._leases, job.delivery)
+
     def error(self, job: Job, error: BaseException, seconds: float) -> bool:
         """Report a job whose handler has raised an error."""
         if isinstance(error, Postpone):

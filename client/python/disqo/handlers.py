@@ -16,6 +16,7 @@ from .job_log import keep_enabled
 from .process import exit_if_child
 
 _CLOSE_TIME = 1.0  # seconds for the tasks that handlers have left behind
+_HELD_UP_TIME = 0.5  # seconds without a turn of the event loop, after which other coroutines are not to blame
 _SUSPENDABLE = inspect.CO_GENERATOR | inspect.CO_COROUTINE | inspect.CO_ASYNC_GENERATOR
 
 _awaited_jobs: "ContextVar[List[str]]" = ContextVar("disqo_awaited_jobs")  # of the Runner that called this handler
@@ -83,6 +84,7 @@ class Runner:
         self._thread: Optional[threading.Thread] = None
         self._tasks: "Dict[asyncio.Task[Any], bool]" = {}  # with whether they have been interrupted
         self._keys: "Dict[asyncio.Task[Any], object]" = {}  # by which interrupt() finds the tasks
+        self._on_loop: "Dict[concurrent.futures.Future[Any], object]" = {}  # also keys whose task has not started
         self._asked: Optional[float] = None  # time.monotonic() of a callback that the loop has not run yet
 
     def call(self, work: Callable[[], object], key: Optional[Cancellation] = None) -> Optional[BaseException]:
@@ -121,7 +123,12 @@ class Runner:
                 if loop is not self._loop and not loop.is_running():
                     value = loop.run_until_complete(value)
                     continue
-                value, error = asyncio.run_coroutine_threadsafe(self._await(value, key), loop).result(timeout)
+                future = asyncio.run_coroutine_threadsafe(self._await(value, key), loop)
+                self._on_loop[future] = key
+                try:
+                    value, error = future.result(timeout)
+                finally:
+                    del self._on_loop[future]
                 if error is not None:
                     raise error
             elif isinstance(value, concurrent.futures.Future):
@@ -176,6 +183,12 @@ class Runner:
     def _interrupt(self, task: "asyncio.Task[Any]") -> None:
         if task in self._tasks:
             self._tasks[task] = task.cancel()
+
+    def is_held_up(self, key: Cancellation) -> bool:
+        """Return whether a job's coroutine cannot run, because that of another job blocks the event loop."""
+        loop = self._loop
+        task = asyncio.current_task(loop) if loop and self.blocked_time() > _HELD_UP_TIME else None
+        return task is not None and self._keys.get(task, key) is not key and key in self._on_loop.copy().values()
 
     def blocked_time(self) -> float:
         """Return for how many seconds the event loop has been blocked. Only calls of this method notice that."""

@@ -14,6 +14,8 @@ from .shift import Shift
 _POLL_TIME = 0.1  # seconds. Nothing signals a stop, or that a report has become slow.
 _TURN_TIME = 0.1  # seconds for which a fetched job waits for a handler, before it goes back
 _ISOLATION_TIME = 600.0  # how long a suspect waits for the other jobs, and they for it. Some jobs never end.
+_OFFER_TIME = 1.0  # seconds for which a suspect waits at least, before other workers get a chance to take it
+_OFFERED_MAX = 256  # suspects that are remembered
 _STUCK_TIME = 5.0  # seconds after its time limit, from which a handler counts as stuck
 _SLOW_REPORTS_MAX = 256  # each has a thread
 
@@ -31,7 +33,7 @@ class Entry:
     started: float = math.inf  # time.monotonic() when its handler was called
     deadline: float = math.inf  # time.monotonic() of its time limit
     overrun: Optional[TimeoutError] = None  # is set at the time limit, whose thread then reports the failure
-    overrun_reported: bool = False
+    overrun_reported: Optional[threading.Event] = None  # exists from then on
     earlier: "Optional[Entry]" = None  # a run of the same job, because of which this delivery goes back
     has_come_again: bool = False  # while its handler ran
 
@@ -39,6 +41,11 @@ class Entry:
     def is_cancelled(self) -> bool:
         """Whether the job is cancelled. Unlike the handler's own check, this does not count as having seen it."""
         return self.cancellation.since is not None
+
+    @property
+    def is_given_up(self) -> bool:
+        """Whether its handler is stuck, and the broker has been told."""
+        return self.is_stuck and self.overrun_reported is not None and self.overrun_reported.is_set()
 
     @property
     def is_stuck(self) -> bool:
@@ -61,6 +68,8 @@ class Roster:
     def __init__(self, handlers: int, isolates: Callable[[], bool], shift: Shift) -> None:
         self.changed = threading.Condition()  # guards all fields. The private methods need it held.
         self.entries: Entries = {}
+        self.offers_suspects = False  # whether one that has to wait goes back now and then, for an idle worker to take
+        self._offered: Dict[str, float] = {}  # the time.monotonic() when such jobs first arrived, by their ids
         self._handlers = handlers
         self._isolates = isolates
         self._shift = shift
@@ -108,15 +117,10 @@ class Roster:
     def await_turn(self, job: Job, entry: Entry) -> bool:
         """Wait until a job may start, which is nearly always at once. Return False if it must go back instead."""
         with self.changed:
-            is_suspect = entry is self._suspect
-            deadline = time.monotonic() + (_ISOLATION_TIME if is_suspect else _TURN_TIME)
-            while True:
-                starts = self._turn(job, entry, time.monotonic() > deadline)
-                if starts is not None:
-                    break
-                self._waiters += 1
-                self.changed.wait(_POLL_TIME)
-                self._waiters -= 1
+            if entry is self._suspect:
+                starts = self._await_suspect(job, entry)
+            else:
+                starts = bool(self._await(job, entry, time.monotonic() + _TURN_TIME))
             entry.waiting = False
             entry.handling = starts
             if starts:
@@ -126,6 +130,30 @@ class Roster:
             if entry is self._suspect:
                 self._alone_until = time.monotonic() + _ISOLATION_TIME
             return starts
+
+    def _await_suspect(self, job: Job, entry: Entry) -> bool:
+        """A suspect waits longer each time that it comes, so it starts in the end even if all workers are busy."""
+        now = time.monotonic()
+        arrived = self._offered.pop(job.id, now)
+        offer_at = now + max(_OFFER_TIME, (now - arrived) / 4) if self.offers_suspects else math.inf
+        starts = self._await(job, entry, arrived + _ISOLATION_TIME, offer_at)
+        if starts is None:
+            self._offered[job.id] = arrived
+            if len(self._offered) > _OFFERED_MAX:
+                del self._offered[next(iter(self._offered))]
+        return bool(starts)
+
+    def _await(self, job: Job, entry: Entry, deadline: float, offer_at: float = math.inf) -> Optional[bool]:
+        """Return what _turn decides, or None if other handlers still run at offer_at."""
+        while True:
+            starts = self._turn(job, entry, time.monotonic() > deadline)
+            if starts is not None:
+                return starts
+            if time.monotonic() > offer_at and any(not other.overrun for other in self._running.values()):
+                return None
+            self._waiters += 1
+            self.changed.wait(_POLL_TIME)
+            self._waiters -= 1
 
     def _turn(self, job: Job, entry: Entry, is_overdue: bool) -> Optional[bool]:
         """Return whether a job starts or goes back, or None if it waits. An at-most-once job cannot go back."""

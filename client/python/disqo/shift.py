@@ -9,7 +9,7 @@ from typing import Optional
 _ECHO_TIME = 0.05  # seconds in which a second signal is taken for the first. Wrappers such as uv forward Ctrl-C.
 _EXIT_TIME = 5.0  # seconds after the last job, for hooks and for the interpreter's exit
 _HURRIED_EXIT_TIME = 2.0
-_OVERTIME = 12.0  # seconds after stop_time at which a worker's process ends, whatever it is waiting for
+_OVERTIME = 13.0  # seconds after stop_time at which a worker's process ends if it still waits for the broker
 _HURRIED_OVERTIME = 5.0
 
 
@@ -32,6 +32,7 @@ class Shift:
         self.signal: Optional[int] = None  # that has stopped it
         self.hurried: Optional[float] = None  # when Ctrl-C has ended the wait for the running jobs
         self.ended: Optional[float] = None  # when its last job has ended or gone back
+        self.closed: Optional[float] = None  # when its last hook has returned
 
     def is_open(self) -> bool:
         """Return whether the worker takes jobs."""
@@ -70,8 +71,10 @@ class Shift:
 
     def exit_by(self) -> float:
         """Return when the process should be gone."""
-        latest = min(self.cut() + _OVERTIME, (self.hurried or math.inf) + _HURRIED_OVERTIME)
         if self.ended is None:
-            return latest
-        after_jobs = self.ended + (_HURRIED_EXIT_TIME if self.hurried else _EXIT_TIME)
-        return min(latest, max(after_jobs, self.cut() if self.stopping else 0))
+            return min(self.cut() + _OVERTIME, (self.hurried or math.inf) + _HURRIED_OVERTIME)
+        if self.hurried:
+            return self.ended + _HURRIED_EXIT_TIME
+        if self.stopping:
+            return max(self.ended + _EXIT_TIME, self.cut())
+        return self.closed + _EXIT_TIME if self.closed else self.ended + max(_EXIT_TIME, self.stop_time)

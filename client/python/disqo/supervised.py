@@ -1,14 +1,11 @@
 """A worker's side of the link to its supervisor: it reports its status, and retires when it reaches a limit."""
 
 import argparse
-import ctypes
 import faulthandler
 import json
 import math
 import os
 import resource
-import selectors
-import signal
 import socket
 import sys
 import threading
@@ -17,6 +14,7 @@ from contextlib import contextmanager, suppress
 from typing import Callable, Iterator, List, NamedTuple, Optional
 
 from .app import App
+from .culprits import Culprits
 from .errors import InvalidValue
 from .job_log import listing, log
 from .metrics import Rows, Tally
@@ -25,11 +23,14 @@ from .roster import Entry
 from .task_worker import TaskWorker
 from .watch import Status
 
-LINK_VARIABLE = "DISQO_SUPERVISOR_LINK"  # the file descriptor of a socket
-HURRY = b"!"  # all that a supervisor sends: it passes on the second Ctrl-C
+LINK_VARIABLE = "DISQO_SUPERVISOR_LINK"  # the file descriptors of a socket and of the Culprits
+
+# A supervisor sends only these bytes.
+HURRY = b"h"  # after a second Ctrl-C
+RETIRE = b"r"  # the process was silent, and has been replaced
 
 _BEAT_TIME = 0.25  # seconds between two reports
-_PR_SET_PDEATHSIG = 1
+_DEADLINE_ERROR = 1.0  # seconds by which the time limit that the supervisor knows may be wrong
 _MIB = 1 << 20
 
 
@@ -64,7 +65,9 @@ class Link:
     _worker: TaskWorker
     _tally: Tally
 
-    def __init__(self, descriptor: int, args: argparse.Namespace) -> None:
+    def __init__(self, descriptor: int, culprits: int, args: argparse.Namespace) -> None:
+        os.set_inheritable(culprits, False)
+        self._culprits = Culprits(culprits)
         self._socket = socket.socket(fileno=descriptor)
         self._socket.set_inheritable(False)
         self._socket.settimeout(_BEAT_TIME)
@@ -78,13 +81,11 @@ class Link:
     @classmethod
     def inherited(cls, args: argparse.Namespace) -> "Optional[Link]":
         """Return the link to the supervisor that has started this process, or None."""
-        descriptor = os.environ.pop(LINK_VARIABLE, None)
-        if descriptor is None:
+        descriptors = os.environ.pop(LINK_VARIABLE, None)
+        if descriptors is None:
             return None
-        link = cls(int(descriptor), args)
-        if sys.platform == "linux":  # unlike a thread that watches the socket, this works while a task holds the GIL
-            ctypes.CDLL(None).prctl(_PR_SET_PDEATHSIG, signal.SIGKILL)
-        link._listen(0)  # the supervisor may have ended before that
+        descriptor, culprits = map(int, descriptors.split())
+        link = cls(descriptor, culprits, args)
         if not faulthandler.is_enabled():
             faulthandler.enable()  # a crash shows which task has caused it
         return link
@@ -103,10 +104,11 @@ class Link:
         self._worker = worker
         self._tally = tally
         worker._registry.on_start.append(self._check_first_memory)
-        worker._counts_crashes = True
+        worker._culprits = self._culprits
+        worker._roster.offers_suspects = True
         worker._shift.starts_max = self._args.max_tasks or math.inf
         worker._on_start = self._on_start
-        worker._on_end = self._check_memory
+        worker._on_end = self._on_end
         closed = threading.Event()
         threading.Thread(target=self._beat, args=[closed], name="disqo-supervised", daemon=True).start()
         try:
@@ -121,23 +123,38 @@ class Link:
             self._check_memory()
             self._check_handlers()
             self._report()
-            if self._listen(_BEAT_TIME):
+            orders = self._listen()
+            if HURRY in orders:
                 self._worker._shift.hurry()
+            if RETIRE in orders:
+                self._worker._shift.retire("stuck")
 
-    def _listen(self, seconds: float) -> bool:
-        """Wait, and return whether the supervisor has sent HURRY."""
-        with selectors.PollSelector() as selector:
-            selector.register(self._socket, selectors.EVENT_READ)
-            if not selector.select(seconds):
-                return False
-        with suppress(ConnectionError):
-            if self._socket.recv(64):
-                return True
-        os._exit(1)
+    def _listen(self) -> bytes:
+        """Return what the supervisor sends until the next report is due."""
+        try:
+            orders = self._socket.recv(64)
+        except socket.timeout:
+            return b""
+        except ConnectionError:
+            orders = b""
+        return orders or os._exit(1)
 
     def _on_start(self, entry: Entry) -> None:
         """Report in advance what the supervisor must know if this task crashes, or holds the GIL for ever."""
-        if not self._told_of_task or entry.deadline < self._told_deadline:
+        if not self._told_of_task or entry.deadline < self._told_deadline - _DEADLINE_ERROR:
+            self._report()
+        else:
+            self._correct_deadline()
+
+    def _on_end(self) -> None:
+        self._check_memory()
+        if self._worker._roster.running():
+            self._correct_deadline()
+
+    def _correct_deadline(self) -> None:
+        """Keep the supervisor from killing a task because of the time limit of one that has ended."""
+        told = self._told_deadline
+        if told < math.inf and self._worker._watch.first_deadline() > told + _DEADLINE_ERROR:
             self._report()
 
     def _check_first_memory(self) -> None:
@@ -158,8 +175,6 @@ class Link:
         if status.stuck and shift.is_open():
             log.error("this process finishes its other tasks and is replaced, because of: %s", listing(status.stuck))
             shift.retire("stuck")
-        if status.stuck and status.error:  # its other tasks may never end
-            shift.stop()
 
     def _report(self) -> None:
         shift = self._worker._shift

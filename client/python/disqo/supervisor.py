@@ -9,6 +9,7 @@ from typing import Dict, List, Optional
 
 from .child import Child
 from .console import set_up_logging, signal_name
+from .culprits import Culprits
 from .job_log import listing, log
 from .metrics import Tally, gauge, metric, render
 from .monitor import serving
@@ -22,12 +23,13 @@ _TICK_TIME = 0.05
 _TICK_TIME_MAX = 1.0  # a longer turn of the loop means that all processes were frozen, which is no silence
 _START_TIME = 300.0  # for importing the application, and for its hooks
 _PROBATION_TIME = 10.0  # a process that ends so soon after it was ready, and before its first task, has failed to start
-_FIRST_PAUSE = 0.5  # after a failed start. It doubles.
+_FIRST_PAUSE = 1.0  # after a failed start. It doubles.
 _FAILED_STARTS_MAX = 5
+_CROWDED_TIME = 5.0  # for which a replacement waits before the log says so
 _GIL_TIME = 10.0  # of silence after a task's time limit, at which a process is killed
-_SILENT_TIME = 60.0  # without a report from any working process, at which the probe fails
-_KILL_TIME = 14.0  # after the stop time. A process ends by itself before that, unless a task holds the GIL.
-_HURRIED_KILL_TIME = 6.0
+_SILENT_TIME = 60.0  # without a report, at which a process is replaced. The probe fails if none works so long.
+_KILL_TIME = 19.0  # after the stop time. A process ends by itself before that, unless a task holds the GIL.
+_HURRIED_KILL_TIME = 8.0
 
 _REASONS = ("crash", "stuck", "tasks", "memory", "reload")
 
@@ -36,6 +38,8 @@ def supervise(command: List[str], args: argparse.Namespace) -> int:
     """Run the command in as many processes as args says, until a signal comes. Return the exit status."""
     set_up_logging(args, names_process=True)
     supervisor = _Supervisor(command, args)
+    if signal.getsignal(signal.SIGHUP) == signal.SIG_DFL:  # a closed terminal would kill all tasks
+        signal.signal(signal.SIGHUP, lambda number, _: supervisor.shift.on_signal(number))
     with stop_on_signals(supervisor.shift.on_signal), serving(args.http, supervisor.status, supervisor.metrics):
         return supervisor.run()
 
@@ -53,6 +57,7 @@ class _Supervisor:
         self._wanted: int = args.processes or 1
         self._sources = Sources() if args.reload else None
         self._children: Dict[int, Child] = {}
+        self._culprits = Culprits.create()
         self._tally = Tally()
         self._restarts = dict.fromkeys(_REASONS, 0)
         self._exit_status = 0
@@ -63,11 +68,11 @@ class _Supervisor:
         self._start_at: Optional[float] = 0.0  # None: when the code changes
         self._is_stopping = False
         self._is_hurried = False
-        self._is_crowded = False
+        self._warn_at: Optional[float] = None  # when the log says that a replacement has to wait
 
     def run(self) -> int:
         """Return the exit status when the last process has ended."""
-        log.info("supervisor starts with %d processes", self._wanted)
+        log.info("supervisor starts; processes: %d", self._wanted)
         try:
             while self._children or not self._is_stopping:
                 self._turn()
@@ -94,6 +99,7 @@ class _Supervisor:
         for child in self._children.values():
             child.silence += elapsed
             self._hear(child)
+            self._replace_if_silent(child)
             self._kill_if_late(child)
         self._reap()
 
@@ -102,18 +108,24 @@ class _Supervisor:
         is_trying = not self._can_start and any(not child.ready_at for child in staying)
         if len(staying) >= self._wanted or is_trying or self._start_at is None or time.monotonic() < self._start_at:
             return
-        was_crowded = self._is_crowded
-        self._is_crowded = len(self._children) >= 2 * self._wanted
-        if self._is_crowded:
-            if not was_crowded:
-                log.info("the next process starts when an old one has finished its tasks")
+        if len(self._children) >= 2 * self._wanted:
+            self._note_crowd()
             return
+        self._warn_at = None
         try:
-            child = Child(self._command)
+            child = Child(self._command, self._culprits)
         except OSError as e:
             self._note_failed_start(f"no process can be started: {e}", 1)
         else:
             self._children = {**self._children, child.pid: child}
+
+    def _note_crowd(self) -> None:
+        if self._warn_at is None:
+            self._warn_at = time.monotonic() + _CROWDED_TIME
+        elif time.monotonic() > self._warn_at:
+            self._warn_at = time.monotonic() + _SILENT_TIME
+            log.warning("the next process starts when an old one has finished its tasks; running: %s",
+                        listing(self.status().busy))
 
     def _hear(self, child: Child) -> None:
         was_ready = child.ready_at
@@ -131,12 +143,21 @@ class _Supervisor:
             self._failed_starts = 0
 
     def _replace(self, child: Child, reason: str) -> None:
-        if child.leaves or self._is_stopping:
+        if child.leaves:
             return
         child.leaves = reason
+        if self._is_stopping:
+            return
         if reason in self._restarts:
             self._restarts[reason] += 1
         log.info("process %d is replaced (reason: %s)", child.pid, reason)
+
+    def _replace_if_silent(self, child: Child) -> None:
+        """Its task has no time limit, so it may be at work, and is not killed."""
+        if child.ready_at and child.silence > _SILENT_TIME and not child.leaves:
+            log.error("process %d has not responded for %.0f s%s", child.pid, child.silence, _last_tasks(child))
+            child.retire()
+            self._replace(child, "stuck")
 
     def _kill_if_late(self, child: Child) -> None:
         if child.is_killed:
@@ -166,7 +187,7 @@ class _Supervisor:
             if child:
                 child.kill()
                 self._hear(child)
-                child.socket.close()
+                child.close()
                 self._children = {other: c for other, c in self._children.items() if other != pid}
                 self._note_end(child, status)
 
@@ -206,6 +227,8 @@ class _Supervisor:
             self._can_start = False
             self._start_at = 0
             for child in self._children.values():
+                if child.leaves == "reload":  # or the new code would wait for it
+                    child.hurry(_HURRIED_KILL_TIME)
                 self._replace(child, "reload")
                 child.stop(self.shift.stop_time + _KILL_TIME)
 
@@ -228,14 +251,16 @@ class _Supervisor:
 
     def status(self) -> Status:
         """Return the sum of all processes. The worker is healthy while any of them works, or has until recently."""
-        all = [status for status in (child.report.status for child in self._children.values()) if status]
+        children = [(child.report.status, child.leaves) for child in self._children.values()]
+        statuses = [status for status, _ in children if status]
+        handlers = sum(len(status.busy) if leaves else status.handlers for status, leaves in children if status)
         if self._worked_at is None:
             error = "no process has started yet"
         else:
             error = "no process works" if time.monotonic() > self._worked_at + _SILENT_TIME else ""
-        return Status(
-            sum(status.handlers for status in all), [name for status in all for name in status.busy],
-            [name for status in all for name in status.stuck], max((s.longest_run for s in all), default=0.0), error)
+        busy = [name for status in statuses for name in status.busy]
+        stuck = [name for status in statuses for name in status.stuck]
+        return Status(handlers, busy, stuck, max((status.longest_run for status in statuses), default=0.0), error)
 
     def metrics(self) -> str:
         """Return the metrics of all processes together."""

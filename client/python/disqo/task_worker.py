@@ -1,5 +1,7 @@
 """The worker of an app."""
 
+import concurrent.futures
+import contextlib
 import functools
 import os
 import time
@@ -8,6 +10,7 @@ from typing import Any, Callable, Optional, Sequence, Union
 from .batch_state import BATCH_TASK
 from .batch_steps import Delivery
 from .client import Client
+from .culprits import Culprits
 from .errors import UnreadableTask
 from .failures import show
 from .job_log import log
@@ -16,8 +19,6 @@ from .task_registry import Registry
 from .verdicts import Bury
 from .worker import Job, Worker
 
-_CRASHES_MIN = 2  # after which a task is to blame: it has run alone since the first one
-
 
 class TaskWorker(Worker):
     """Runs tasks and batches, each task with its own time limit, between the app's hooks."""
@@ -25,7 +26,7 @@ class TaskWorker(Worker):
     def __init__(self, client: Client, queues: Union[str, Sequence[str]], registry: Registry, **options: Any) -> None:
         super().__init__(client, queues, self._run_task, **options)
         self._registry = registry
-        self._counts_crashes = False  # whether they use up a task's maxtries. The broker does not count them as tries.
+        self._culprits: Optional[Culprits] = None  # of its supervisor
         self._endings.runs_tasks = True
 
     def _serve(self) -> None:
@@ -43,7 +44,11 @@ class TaskWorker(Worker):
 
     def _call_on_stop(self, hook: Callable[[], object]) -> None:
         """Wait only a limited time for a coroutine: a stuck task may block the event loop."""
-        self._runner.complete(hook(), None, max(0, self._shift.exit_by() - time.monotonic()))
+        work = hook()
+        try:
+            self._runner.complete(work, None, max(0, self._shift.exit_by() - time.monotonic()))
+        except concurrent.futures.TimeoutError as e:
+            raise TimeoutError(str(e) or "it has not ended in time") from e
 
     def _identify(self, job: Job) -> None:
         try:
@@ -53,19 +58,28 @@ class TaskWorker(Worker):
         job._task = body.task
 
     def _run_task(self, job: Job) -> None:
+        if job._crashes and self._culprits:
+            self._run_suspect(job, self._culprits)
+        else:
+            self._call_task(job)
+
+    def _run_suspect(self, job: Job, culprits: Culprits) -> None:
+        """The broker counts no try for a crash, so it would deliver a task that always crashes until that expires."""
+        shown = show(self._client, job.delivery) if culprits.has(job.id) else None
+        if shown and 0 < shown["max-tries"] <= job.tries + job._crashes:
+            raise Bury(f"the task has crashed its process {job._crashes} times")
+        log.warning("%s runs again after it has lost its process or connection (crashes: %d)", job._subject,
+                    job._crashes)
+        is_alone = len(self._roster.running()) == 1
+        with culprits.noting(job.id) if is_alone else contextlib.nullcontext():
+            self._call_task(job)
+
+    def _call_task(self, job: Job) -> None:
         body = _body_of(job)
-        if job._crashes and self._counts_crashes:
-            self._check_crashes(job)
         if body.task == BATCH_TASK:
             Delivery(self._client, job, body).run()
         else:
             self._registry.run(job, body, lambda value, _: self._runner.complete(value, job.cancelled))
-
-    def _check_crashes(self, job: Job) -> None:
-        shown = show(self._client, job.delivery) if job._crashes >= _CRASHES_MIN else None
-        if shown and 0 < shown["max-tries"] <= job.tries + job._crashes:
-            raise Bury(f"the task has crashed its process {job._crashes} times")
-        log.warning("%s runs again after its process has crashed (crashes: %d)", job._subject, job._crashes)
 
     def _label_of(self, job: Job) -> str:
         """Return a job's task for metrics, or "" for an unknown one: its name could be anything."""

@@ -5,11 +5,12 @@ import os
 import signal
 import threading
 import time
-from typing import List, NamedTuple, Set
+from typing import Callable, List, NamedTuple, Set
 
 from .handlers import Runner
+from .job import Job
 from .job_log import keep_enabled, listing, log
-from .roster import Roster
+from .roster import Entry, Roster
 from .shift import Shift
 
 _TICK_TIME = 0.1  # seconds. A signal handler can neither log nor take a lock, so nothing announces a stop.
@@ -43,10 +44,10 @@ class Watch:
         self._repeat_at = math.inf
         self._stop_logged = False
 
-    def start(self) -> None:
-        """Start the thread."""
+    def start(self, release: Callable[[Job, Entry], None]) -> None:
+        """Start the thread. release gets each job that is held up by a stuck coroutine. It must not wait."""
         self._closed.clear()
-        threading.Thread(target=self._run, name="disqo-watch", daemon=True).start()
+        threading.Thread(target=self._run, args=[release], name="disqo-watch", daemon=True).start()
 
     def close(self) -> None:
         """End the thread."""
@@ -72,16 +73,21 @@ class Watch:
             return "a stuck task blocks the event loop"
         return ""
 
-    def _run(self) -> None:
+    def _run(self, release: Callable[[Job, Entry], None]) -> None:
         while not self._closed.wait(_TICK_TIME) and self._shift.pid == os.getpid():  # gevent's fork copies this thread
             keep_enabled()
-            self._log_stuck()
+            running = self._roster.running()
+            stuck = [job for job, entry in running if entry.is_stuck]
+            self._log_stuck(stuck)
+            if self._runner.blocked_time() > _BLOCKED_TIME and stuck:
+                for job, entry in running:
+                    if not entry.overrun and self._runner.is_held_up(entry.cancellation):
+                        release(job, entry)
             if self._shift.stopping and not self._stop_logged:
                 self._stop_logged = True
                 self._log_stop()
 
-    def _log_stuck(self) -> None:
-        jobs = [job for job, entry in self._roster.running() if entry.is_stuck]
+    def _log_stuck(self, jobs: List[Job]) -> None:
         error = self._error(len(jobs)) if jobs else ""
         stuck = {job.delivery for job in jobs} | {error}
         if jobs and (not stuck <= self._stuck or time.monotonic() > self._repeat_at):
@@ -94,6 +100,8 @@ class Watch:
     def _log_stop(self) -> None:
         names = [job._name for job, entry in self._roster.running() if not entry.is_stuck]
         left = self._shift.cut() - time.monotonic()
-        if names and left > 0:
-            hint = "; press Ctrl-C again to stop now" if self._shift.signal == signal.SIGINT else ""
+        hint = "; press Ctrl-C again to stop now" if self._shift.signal == signal.SIGINT else ""
+        if not self._shift.running and not self._shift.ended:
+            log.warning("worker stops, and waits for on_start%s", hint)
+        elif names and left > 0:
             log.warning("worker stops, and waits up to %.0f s for its running jobs: %s%s", left, listing(names), hint)

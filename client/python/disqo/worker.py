@@ -32,6 +32,7 @@ _FETCH_TIME = 2.0  # seconds; the longest wait of a GETJOB, and so of a worker t
 _PAUSE_STEP = 0.1
 _LAST_TIME = 5.0  # for handlers to end after stop_time
 _HURRIED_TIME = 1.0  # the same after a second Ctrl-C
+_GIVE_BACK_TIME = 6.0  # for the NACK after that, which may have to pass over a silent node
 _STEADY_TIME = 0.5  # a GETJOB that fails after this long does not make the next pause longer
 _REPORT_TIME = 1.0  # a report that takes longer no longer occupies a handler
 _QUICK_HOOK_TIME = 0.001  # a fetch goes with a report only if the latest call of done took no longer
@@ -127,6 +128,7 @@ class Worker:
         keep_enabled()
         with stop_on_signals(self._shift.on_signal):
             try:
+                self._watch.start(self._release)
                 self._serve()
             finally:
                 if self._shift.pid == os.getpid():  # under gevent, a fork copies this thread
@@ -134,7 +136,6 @@ class Worker:
 
     def _serve(self) -> None:
         """Take jobs, and return when the last one has ended or gone back."""
-        self._watch.start()
         self._shift.running = True
         try:
             self._fetch_all()
@@ -148,6 +149,7 @@ class Worker:
                 self._finish()
 
     def _close(self) -> None:
+        self._shift.closed = time.monotonic()
         self._watch.close()
         self._leases.close()
         self._threads.close()
@@ -281,8 +283,6 @@ class Worker:
             self._on_start(entry)
         error = self._runner.call(functools.partial(self._handle, job), entry.cancellation)
         try:
-            if self._on_end:
-                self._on_end()
             self._end(job, entry, timer, error)
         finally:
             if error is not None:
@@ -305,8 +305,10 @@ class Worker:
             entry.succeeded = error is None and not interrupted
         if timer:
             timer.cancel()
-        if timer and entry.overrun:
-            timer.join()  # until it has reported the failure
+        if self._on_end:
+            self._on_end()
+        if entry.overrun_reported:
+            entry.overrun_reported.wait()
             is_reported = True
             error = None if entry.succeeded else entry.overrun
         if was_stuck or (is_reported and entry.succeeded):
@@ -355,28 +357,37 @@ class Worker:
         if limit is None:
             return None
         entry.deadline = entry.started + limit
-        timer = threading.Timer(limit, self._end_overrun, (job, entry, limit))
+        reason = f"the handler exceeded its time limit of {limit:g} s"
+        timer = threading.Timer(limit, self._end_overrun, (job, entry, reason))
         timer.name = "disqo-time-limit"
         timer.daemon = True
         timer.start()
         return timer
 
-    def _end_overrun(self, job: Job, entry: Entry, limit: float) -> None:
-        """Cancel a handler at its time limit, and report the failure without waiting for it."""
+    def _release(self, job: Job, entry: Entry) -> None:
+        """Let the time limit of a job be now."""
+        entry.deadline = time.monotonic()
+        self._threads.run(functools.partial(self._end_overrun, job, entry, "a stuck job blocks the event loop"))
+
+    def _end_overrun(self, job: Job, entry: Entry, reason: str) -> None:
+        """Cancel a handler at its time limit, and report its job without waiting for it."""
         if self._shift.pid != os.getpid():  # under gevent, a fork copies this thread
             return
-        reason = f"the handler exceeded its time limit of {limit:g} s"
         with self._roster.changed:
-            if not entry.handling or job not in self._roster.entries:
+            if not entry.handling or entry.overrun or job not in self._roster.entries:
                 return
-            entry.overrun = TimeoutError(reason)
+            error = entry.overrun = TimeoutError(reason)
+            reported = entry.overrun_reported = threading.Event()
         was_cancelled = entry.is_cancelled
+        is_held_up = self._runner.is_held_up(entry.cancellation)
         self._runner.interrupt(entry.cancellation)
         try:
-            if self._endings.overrun(job, entry, was_cancelled):
-                self._call_on_dead(job, entry.overrun)
+            if is_held_up:
+                self._endings.held_up(job, entry)
+            elif self._endings.overrun(job, entry, was_cancelled):
+                self._call_on_dead(job, error)
         finally:
-            entry.overrun_reported = True
+            reported.set()
 
     def _call_on_dead(self, job: Job, error: BaseException) -> None:
         if self._on_dead:
@@ -416,21 +427,28 @@ class Worker:
             cut = time.monotonic()
             self._await_jobs(lambda: cut + (_HURRIED_TIME if shift.hurried else _LAST_TIME))
             late = {job: entries.pop(job) for job, entry in entries.copy().items() if entry.handling}
-        unreported = [job for job, entry in late.items() if not entry.overrun]
-        for job in unreported:
-            log.warning("%s has not ended in time, so it goes back to its queue", job._subject)
-            if not late[job].waiting:
-                self._endings.note(job, INTERRUPTED, time.monotonic() - late[job].started)
-        self._leases.give_back([job.delivery for job in unreported])
+        self._abandon({job: entry for job, entry in late.items() if not entry.overrun})
         with self._roster.changed:
             self._roster.changed.wait_for(lambda: not entries, _REPORT_TIME)
         shift.running = False
         shift.ended = time.monotonic()
 
+    def _abandon(self, entries: Entries) -> None:
+        """Give back jobs whose handlers go on. A silent broker must leave time for the rest of the stop."""
+        for job, entry in entries.items():
+            log.warning("%s has not ended in time, so it goes back to its queue", job._subject)
+            if not entry.waiting:
+                self._endings.note(job, INTERRUPTED, time.monotonic() - entry.started)
+        if entries:
+            thread = threading.Thread(target=self._leases.give_back, args=[[job.delivery for job in entries]])
+            thread.daemon = True
+            thread.start()
+            thread.join(_HURRIED_TIME if self._shift.hurried else _GIVE_BACK_TIME)
+
     def _await_jobs(self, deadline: Callable[[], float]) -> None:
         """Wait until only stuck handlers are left, or until a deadline that a signal may move. It needs the lock."""
         entries = self._roster.entries.values()
-        while not all(entry.is_stuck and entry.overrun_reported for entry in entries):
+        while not all(entry.is_given_up for entry in entries):
             left = deadline() - time.monotonic()
             if left <= 0:
                 return

@@ -11,6 +11,7 @@ from broker import Broker, until
 from test_worker import working
 
 import disqo
+from disqo.failures import put_off
 from disqo.shift import Shift
 
 pytestmark = pytest.mark.usefixtures("quick_stop")
@@ -45,13 +46,15 @@ def client(broker: Broker) -> Iterator[disqo.Client]:
         yield c
 
 
-def test_a_job_past_its_limit_takes_no_second_handler(broker: Broker, client: disqo.Client, hang: Hang,
-                                                      caplog: pytest.LogCaptureFixture) -> None:
+def test_a_job_past_its_limit_takes_no_second_handler(
+        broker: Broker, client: disqo.Client, hang: Hang, caplog: pytest.LogCaptureFixture,
+        monkeypatch: pytest.MonkeyPatch) -> None:
+    delays: List[int] = []
+    monkeypatch.setattr("disqo.endings.put_off", lambda *args: (delays.append(args[-1]), put_off(*args)))
     job = client.add("q", "hang", maxtries=2, keep=60)
     with working(client, "q", hang, handlers=2, time_limit=0.1) as worker:
-        deliveries = set()
-        until(lambda: deliveries.add(broker.show(job).get(b"delivered-at")) or len(deliveries - {None}) >= 3,
-              "the job has come and gone back")
+        until(lambda: len(delays) >= 3, "the job has come and gone back")
+        assert delays[0] >= 1 and delays[2] >= 2
         assert client.wait(client.add("q", "healthy", keep=60), 60).status == "done"
         assert hang.started == [b"hang", b"healthy"]
         assert broker.show(job)[b"tries"] == 1 and b"time limit" in broker.show(job)[b"reason"]
@@ -113,6 +116,19 @@ def test_a_stuck_coroutine_that_blocks_the_loop_fails_the_probe(client: disqo.Cl
     client.add("q", "hang", maxtries=1)
     with working(client, "q", handle, handlers=5, time_limit=0.5) as worker:
         until(lambda: "blocks the event loop" in worker._watch.status().error, "the worker is unhealthy")
+
+
+def test_a_coroutine_that_another_holds_up_uses_no_try(broker: Broker, client: disqo.Client, hang: Hang,
+                                                       caplog: pytest.LogCaptureFixture) -> None:
+    async def handle(job: disqo.Job) -> None:
+        hang(job)
+
+    client.add("q", "hang", maxtries=1)
+    with working(client, "q", handle, handlers=3, time_limit=2) as worker:
+        until(lambda: hang.started and worker._runner.blocked_time(), "the loop is blocked")
+        job = client.add("q", "healthy", maxtries=1)
+        until(lambda: "another job blocks the event loop" in caplog.text, "the job goes back")
+    assert broker.show(job)[b"tries"] == 0 and broker.show(job)[b"state"] != b"dead"
 
 
 @pytest.mark.parametrize("ack_on_return", [False, True])

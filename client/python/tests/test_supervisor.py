@@ -1,8 +1,10 @@
 """python -m disqo --processes."""
 
 import os
+import signal
 from pathlib import Path
 
+import redis
 from broker import Broker, until
 from workers import command, is_alive
 
@@ -18,7 +20,7 @@ def test_each_process_works_between_its_hooks(broker: Broker, tmp_path: Path) ->
         jobs = [worker.add("wait", file="go") for _ in range(2)]
         until(lambda: worker.metrics()["handlers_busy"] == 2, "both processes work")
         assert worker.get("/healthz")[0] == 200
-        worker.process.terminate()
+        worker.process.send_signal(signal.SIGHUP)
         worker.says("waits up to 30 s for: wait (2)")
         worker.process.terminate()
         (tmp_path / "go").touch()
@@ -40,7 +42,7 @@ def test_a_process_with_a_stuck_task_finishes_the_others_and_is_replaced(broker:
 
 
 def test_old_processes_are_bounded(broker: Broker, tmp_path: Path) -> None:
-    with command(broker, tmp_path, "--processes 1") as worker:
+    with command(broker, tmp_path, "--processes 1", patch="disqo.supervisor._CROWDED_TIME = 0") as worker:
         for n in 1, 2:
             worker.add("wait", file="go")
             worker.says("note: waits", n)
@@ -79,6 +81,70 @@ def test_a_crash_costs_only_its_process_and_ends_at_maxtries(broker: Broker, tmp
         assert worker.result(long) == other
 
 
+def add_crashed(broker: Broker, crashes: int, *options: object) -> str:
+    """Add a task that was held by so many processes when they crashed."""
+    job = broker.run("ADDJOB", "default", '{"task": "pid"}', 0, "KEEP", 600, *options).decode()
+    for _ in range(crashes):
+        with redis.Redis(port=broker.port) as holder:
+            holder.execute_command("GETJOB", "HELD", "FROM", "default")
+            holder.connection_pool.disconnect()
+    return job
+
+
+def test_the_task_of_a_crashed_process_does_not_stay_in_a_busy_one(broker: Broker, tmp_path: Path) -> None:
+    job = add_crashed(broker, 1)
+    broker.run("PAUSE", "default", "out")
+    broker.run("ADDJOB", "long", '{"task": "wait", "args": {"file": "never"}}', 0)
+    (tmp_path / "idle").mkdir()
+    with command(broker, tmp_path, "--processes 1 --queues long,default") as busy:
+        busy.pids("waits")
+        broker.run("PAUSE", "default", "none")
+        until(lambda: broker.show(job)[b"state"] == b"active", "the busy process has the task")
+        with command(broker, tmp_path / "idle", "--processes 1", "app.on_start(lambda: note('idle'))") as idle:
+            assert [idle.result(job)] == idle.pids("idle")
+
+
+def test_a_task_is_not_dead_for_the_crashes_of_others(broker: Broker, tmp_path: Path) -> None:
+    job = add_crashed(broker, 3, "MAXTRIES", 1)
+    with command(broker, tmp_path, "--processes 1") as worker:
+        assert worker.outcome(job).status == "done"
+
+
+def test_a_blocked_event_loop_costs_other_tasks_nothing(broker: Broker, tmp_path: Path) -> None:
+    with command(broker, tmp_path, "--processes 1 --stop-time 0", "disqo.watch._BLOCKED_TIME = 0.6") as worker:
+        plain = worker.add("wait", file="go")
+        coroutine = worker.add("wait_async", "MAXTRIES", 1, file="go")
+        worker.says("note: waits", 2)
+        worker.add("block_loop")
+        worker.says(f"{coroutine} of default goes back to its queue, because another job blocks the event loop")
+        (tmp_path / "go").touch()
+        old = worker.pids("waits")[0]
+        assert worker.result(plain) == old != worker.result(coroutine)
+        until(lambda: not is_alive(old), "the old process has ended")
+
+
+def test_a_silent_process_without_a_time_limit_is_replaced_but_not_killed(broker: Broker, tmp_path: Path) -> None:
+    with command(broker, tmp_path, "--processes 1 --handlers 1", patch="disqo.supervisor._SILENT_TIME = 1") as worker:
+        job = worker.add("wait", file="go")
+        [old] = worker.pids("waits")
+        os.kill(old, signal.SIGSTOP)
+        assert worker.result(worker.add("pid")) != old
+        os.kill(old, signal.SIGCONT)
+        (tmp_path / "go").touch()
+        assert worker.result(job) == old
+        until(lambda: not is_alive(old), "the old process has ended")
+
+
+def test_the_limit_of_a_task_that_has_ended_kills_no_other(broker: Broker, tmp_path: Path) -> None:
+    code = "app.task(name='quick', timeout=1)(lambda: None)"
+    patch = "disqo.supervisor._GIL_TIME = 1; disqo.supervisor._SILENT_TIME = 2.5"
+    for task in "quick", "hold_gil":
+        broker.run("ADDJOB", "default", '{"task": "%s"}' % task, 0)
+    with command(broker, tmp_path, "--processes 1 --handlers 1", code, patch) as worker:
+        worker.says("has not responded for")
+        assert "is killed" not in worker.output()
+
+
 def test_a_process_whose_task_holds_the_gil_past_its_limit_is_killed(broker: Broker, tmp_path: Path) -> None:
     with command(broker, tmp_path, "--processes 1 --time-limit 1", patch="disqo.supervisor._GIL_TIME = 0.5") as worker:
         job = worker.add("hold_gil")
@@ -89,10 +155,12 @@ def test_a_process_whose_task_holds_the_gil_past_its_limit_is_killed(broker: Bro
 
 def test_no_process_outlives_the_supervisor(broker: Broker, tmp_path: Path) -> None:
     with command(broker, tmp_path, "--processes 1") as worker:
+        worker.add("run_program")
+        pids = worker.pids("program")
         job = worker.add("hold_gil", "RETRY", 600)
-        [pid] = worker.pids("holds")
+        pids += worker.pids("holds")
         worker.process.kill()
-        until(lambda: not is_alive(pid) and broker.show(job)[b"state"] == b"queued", "the job is back")
+        until(lambda: not any(map(is_alive, pids)) and broker.show(job)[b"state"] == b"queued", "the job is back")
 
 
 def test_a_stop_kills_a_process_that_does_not_respond(broker: Broker, tmp_path: Path) -> None:

@@ -61,6 +61,16 @@ def test_a_second_ctrl_c_ends_the_command_despite_its_threads(broker: Broker, tm
     assert (shown[b"state"], shown[b"tries"], shown.get(b"crashes", 0)) == (b"queued", 0, 0)
 
 
+def test_on_stop_runs_although_the_broker_is_frozen(broker: Broker, tmp_path: Path) -> None:
+    code = "app.on_stop(lambda: note('stop')); disqo.worker._GIVE_BACK_TIME = 0.1"
+    with command(broker, tmp_path, "--stop-time 0 --handlers 1", code) as worker:
+        worker.add("wait", file="never")
+        worker.pids("waits")
+        with broker.frozen():
+            worker.process.terminate()
+            assert worker.process.wait(60) == 0 and worker.pids("stop")
+
+
 SILENT = """
 import logging.config
 logging.config.dictConfig({

@@ -51,6 +51,21 @@ def hold_gil() -> None:
     ctypes.PyDLL(None).sleep(600)
 
 @app.task
+async def wait_async(file: str) -> int:
+    note("waits")
+    while not os.path.exists(file):
+        await asyncio.sleep(0.02)
+    return os.getpid()
+
+@app.task(timeout=1, maxtries=1)
+async def block_loop() -> None:
+    threading.Event().wait()
+
+@app.task
+def run_program() -> None:
+    subprocess.run(["sh", "-c", "echo note: program $$; exec sleep 600"])
+
+@app.task
 def leak() -> int:
     leaked.append(b"x" * (100 << 20))
     return os.getpid()
