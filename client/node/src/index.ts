@@ -6,12 +6,12 @@ export type { AddOptions, FollowUpOptions, ScheduleOptions } from './add-options
 export { Client } from './client';
 export type { ClientOptions, Outcome, WaitOptions } from './client';
 export { CancelledError, DisqoError, RefusedError, UnansweredError, UnreachableError } from './errors';
-export type { Handler, Job } from './job';
+export type { Handler, Job, WorkerJob } from './job';
 export type { Log } from './log';
 export type { Monitor } from './monitor';
 export type { Reply } from './resp';
 export { App } from './tasks/app';
-export type { TaskRun } from './tasks/app';
+export type { TaskRun, WorkerTaskRun } from './tasks/app';
 export { capture } from './tasks/capture';
 export type { Capture } from './tasks/capture';
 export { TaskError } from './tasks/handles';

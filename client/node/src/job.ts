@@ -33,17 +33,20 @@ export interface Job {
   limitTime(seconds: number): void;
 
   /**
-   * Reports whether the job does not come again if this try fails. The first call may ask the broker, so the user needs +show. It rejects
-   * with a DisqoError if the broker cannot say.
-   */
-  isLastTry(): Promise<boolean>;
-
-  /**
    * Adds a job that continues this one's work, and returns its ID. Quotas do not refuse it. The call outlasts failovers and outages, until
    * the handler ends or is stopped, so await it. It still fails if the queue is paused or the cluster is full. If the handler throws
    * that error, this job is postponed for five seconds, without using up a try.
    */
   add(queue: string, body: Buffer | string, options?: FollowUpOptions): Promise<string>;
+}
+
+/** A job as a worker passes it. Methods that are newer than Job are here, so that an application's own stand-ins for a Job stay valid. */
+export interface WorkerJob extends Job {
+  /**
+   * Reports whether the job does not come again if this try fails. The first call may ask the broker, so the user needs +show. It rejects
+   * with a DisqoError if the broker cannot say.
+   */
+  isLastTry(): Promise<boolean>;
 }
 
 /**

@@ -1,10 +1,10 @@
 import type { FollowUpOptions } from './add-options';
 import type { Attempt } from './attempt';
 import { bytes, timerSpan } from './checks';
-import type { Job } from './job';
+import type { WorkerJob } from './job';
 
 /** What a handler sees of its attempt. Printing it shows only the job, and none of the client's settings. */
-export class RunningJob implements Job {
+export class RunningJob implements WorkerJob {
   readonly id: string;
   readonly queue: string;
   readonly body: Buffer;
@@ -25,7 +25,7 @@ export class RunningJob implements Job {
   }
 
   /** Tells the worker which task a job has, for its log and metrics. The jobs of `capture` have no worker. */
-  static setTask(job: Job, task: string | undefined, registered: boolean): void {
+  static setTask(job: WorkerJob, task: string | undefined, registered: boolean): void {
     if (job instanceof RunningJob) {
       const { delivery } = job.attempt();
       delivery.task = task;

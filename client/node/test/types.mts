@@ -1,6 +1,6 @@
 // CI compiles this file against the shipped declarations.
 import { createServer } from 'node:http';
-import { AddOptions, Client, Job, Log, Postpone, Retry, Worker } from 'disqo';
+import { AddOptions, Client, Handler, Job, Log, Postpone, Retry, Worker } from 'disqo';
 
 const client = new Client({ tls: { servername: 'broker' }, log: console });
 const options: AddOptions = { backoff: [1, 60], at: new Date() };
@@ -9,6 +9,12 @@ export const worker = new Worker(client, ['q'], (job: Job) => {
   const token: bigint = job.token;
   throw new Postpone(Number(token), { yield: true });
 });
+
+// A unit test that was written for version 0.6 has its own job, without the newer methods.
+declare const standIn: Pick<Job, 'id' | 'queue' | 'body' | 'tries' | 'kicks' | 'token' | 'signal' | 'progress' | 'setResult' | 'setBody' | 'limitTime' | 'add'>;
+const handler: Handler = (job) => job.id;
+handler(standIn);
+export const older = new Worker(client, ['q'], handler);
 
 export const server = createServer(worker.monitor());
 

@@ -1,6 +1,6 @@
 import { callable, checkOptions, must, timerSpan, word } from '../checks';
 import { Client } from '../client';
-import type { Job } from '../job';
+import type { Job, WorkerJob } from '../job';
 import { labelOf, printable } from '../log';
 import { RunningJob } from '../running-job';
 import { NotReady } from '../verdicts';
@@ -27,10 +27,15 @@ export interface TaskRun {
   progress(text: string): void;
 }
 
+/** A run as a worker passes it. It is apart from TaskRun for the same reason as WorkerJob. */
+export interface WorkerTaskRun extends TaskRun {
+  readonly job: WorkerJob;
+}
+
 interface Registered {
   readonly timeLimit?: number;
   readonly parse?: (args: Record<string, unknown>) => unknown;
-  run(args: unknown, run: TaskRun): unknown;
+  run(args: unknown, run: WorkerTaskRun): unknown;
 }
 
 const BATCH_MAX = 10_000;
@@ -63,7 +68,7 @@ export class App {
 
   /** Registers a function as a task. If it throws, the task is retried. Keep its name when the code moves, because waiting jobs have it. */
   task<Args extends object, Result>(
-    name: string, run: (args: Args, run: TaskRun) => Result, options: TaskOptions<Args> = {},
+    name: string, run: (args: Args, run: WorkerTaskRun) => Result, options: TaskOptions<Args> = {},
   ): Task<Args, Awaited<Result>> {
     callable(run, 'the function of a task');
     const { timeLimit, parse, ...defaults } = options;
@@ -146,7 +151,7 @@ export class App {
   }
 
   /** @internal The handler of all jobs. */
-  async run(job: Job): Promise<void> {
+  async run(job: WorkerJob): Promise<void> {
     const { message, counts } = this.read(job);
     if (message.task === BATCH_TASK) {
       return advanceBatch(this.client, job, readState(message.args));
@@ -164,7 +169,7 @@ export class App {
     if (task.timeLimit !== undefined) {
       job.limitTime(task.timeLimit);
     }
-    const run: TaskRun = {
+    const run: WorkerTaskRun = {
       job,
       get signal() {
         return job.signal; // reading it tells the worker that the task can see a cancellation
@@ -177,7 +182,7 @@ export class App {
   }
 
   /** Reads the body, and tells the worker the task's name. */
-  private read(job: Job): ReturnType<typeof readBody> {
+  private read(job: WorkerJob): ReturnType<typeof readBody> {
     let task: string | undefined;
     try {
       const read = readBody(job.body);

@@ -2,7 +2,7 @@
 
 import type { AddOptions } from '../add-options';
 import type { Outcome } from '../client';
-import type { Job } from '../job';
+import type { WorkerJob } from '../job';
 import { Postpone, Retry } from '../verdicts';
 import type { Backend } from './backend';
 import { BATCH_TASK, optionsOf, Part, readState } from './batch-state';
@@ -41,7 +41,7 @@ export class MemoryBackend implements Backend {
     schedule: async () => undefined,
   };
 
-  constructor(private readonly handle: (job: Job) => Promise<void>) {}
+  constructor(private readonly handle: (job: WorkerJob) => Promise<void>) {}
 
   async batchProgress(id: string): Promise<Counts | undefined> {
     const entry = this.entries.get(id);
@@ -161,7 +161,7 @@ export class MemoryBackend implements Backend {
     }
   }
 
-  private jobOf(entry: Entry, done: Outcome): Job {
+  private jobOf(entry: Entry, done: Outcome): WorkerJob {
     return {
       id: entry.id,
       queue: entry.queue,

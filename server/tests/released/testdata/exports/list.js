@@ -27,7 +27,12 @@ function isPublic(node) {
 function signature(name, node) {
   const required = node.parameters.filter((p) => !p.questionToken && !p.dotDotDotToken);
   note(name, `function${generics(node)}, requires ${required.length}, returns ${text(node.type)}`);
-  node.parameters.forEach((p, i) => note(`${name} parameter ${i + 1}`, (p.dotDotDotToken ? '...' : '') + text(p.type)));
+  node.parameters.forEach((p, i) => note(`${name} parameter ${i + 1}`, (p.dotDotDotToken ? '...' : '') + released(text(p.type))));
+}
+
+// WorkerJob and WorkerTaskRun extend the released types, so such a parameter still takes each function that it took.
+function released(type) {
+  return type.replace('(job: WorkerJob) => unknown', 'Handler').replace('run: WorkerTaskRun', 'run: TaskRun');
 }
 
 function member(name, declarations = []) {
