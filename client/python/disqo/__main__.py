@@ -108,7 +108,8 @@ def main() -> int:
         link = Link.inherited(args)
         if link is None and (args.processes or args.max_tasks or args.max_memory or args.reload):
             return supervise(_own_command(), args)
-        return run_worker(link.load(lambda: _load(args.app)) if link else _load(args.app), args, link)
+        app = link.load(lambda: _load(args.app)) if link else _load(args.app)
+        return run_worker(app, args, link, exits=link is not None or __name__ == "__main__")
     except UsageError as e:
         parser.error(str(e))
 

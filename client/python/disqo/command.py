@@ -24,14 +24,19 @@ _TICK_TIME = 0.1  # seconds
 _FAREWELL_TIME = 1.0  # for the log and the output of a process that is ended by force
 
 
-def run_worker(app: App, args: argparse.Namespace, link: Optional[Link]) -> int:
-    """Return the exit status. link leads to the supervisor, if there is one."""
+def run_worker(app: App, args: argparse.Namespace, link: Optional[Link], exits: bool) -> int:
+    """Return the exit status.
+
+    link leads to the supervisor, if there is one. exits says that the process ends next, if need be by force.
+    """
     set_up_logging(args, names_process=link is not None)
     worker = _worker_of(app, args, is_supervised=link is not None)
     tally = Tally()
     if link or args.http:
         worker._endings.count = lambda job, *run: tally.add(job.queue, worker._label_of(job), *run)
     exit = _Exit(worker._shift)
+    if exits:
+        exit.enforce()
     status = worker._watch.status
     observer = link.serving(worker, tally) if link else serving(args.http, status, lambda: render(status(), tally))
     # A process manager may send its signal as soon as it sees the next line.
@@ -76,6 +81,9 @@ class _Exit:
     def __init__(self, shift: Shift) -> None:
         self.status = 0
         self._shift = shift
+
+    def enforce(self) -> None:
+        """Start a thread that lasts as long as the process."""
         threading.Thread(target=self._wait, name="disqo-exit", daemon=True).start()
 
     def _wait(self) -> None:

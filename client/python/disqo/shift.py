@@ -29,14 +29,21 @@ class Shift:
         self.starts_max = math.inf
         self.retiring = ""  # why it takes no more jobs. Those that run have no deadline until it stops.
         self.stopping: Optional[float] = None  # since when
+        self.failed: Optional[float] = None  # when an error has ended its fetches. Unlike a stop, that ends one run.
         self.signal: Optional[int] = None  # that has stopped it
         self.hurried: Optional[float] = None  # when Ctrl-C has ended the wait for the running jobs
         self.ended: Optional[float] = None  # when its last job has ended or gone back
         self.closed: Optional[float] = None  # when its last hook has returned
 
+    def begin(self) -> None:
+        """Note that this process runs the worker, and forget the end of an earlier run."""
+        self.pid = os.getpid()
+        self.failed = self.ended = self.closed = None
+
     def is_open(self) -> bool:
         """Return whether the worker takes jobs."""
-        return self.running and not (self.stopping or self.retiring or self.error) and self.pid == os.getpid()
+        is_ending = self.stopping or self.retiring or self.failed or self.error
+        return self.running and not is_ending and self.pid == os.getpid()
 
     def count_start(self) -> None:
         """Note that a handler is called."""
@@ -67,7 +74,8 @@ class Shift:
 
     def cut(self) -> float:
         """Return when the running jobs are cancelled."""
-        return min(self.stopping + self.stop_time, self.hurried or math.inf) if self.stopping else math.inf
+        since = min(self.stopping or math.inf, self.failed or math.inf)
+        return min(since + self.stop_time, self.hurried or math.inf)
 
     def exit_by(self) -> float:
         """Return when the process should be gone."""

@@ -124,7 +124,7 @@ class Worker:
         they have five more seconds to end, or one after the SIGINT. An error is raised only if the worker cannot work
         at all, for example because of a wrong password.
         """
-        self._shift.pid = os.getpid()
+        self._shift.begin()
         keep_enabled()
         with stop_on_signals(self._shift.on_signal):
             try:
@@ -142,7 +142,7 @@ class Worker:
             if self._shift.error:
                 raise self._shift.error
         except BaseException:
-            self._shift.stop()
+            self._shift.failed = time.monotonic()
             raise
         finally:
             if self._shift.pid == os.getpid():

@@ -163,6 +163,14 @@ def test_a_stop_ends_and_uses_no_try(broker: Broker, client: disqo.Client, hang:
     assert any(r.levelno == logging.WARNING and f"job {job} of q has not ended" in r.message for r in caplog.records)
 
 
+def test_a_refusal_ends_only_one_run(broker: Broker, client: disqo.Client) -> None:
+    broker.run("ACL", "SETUSER", "default", "-getjob")
+    worker = disqo.Worker(client, "q", print)
+    for _ in range(2):
+        with pytest.raises(disqo.DisqoError):
+            worker.run()
+
+
 def test_only_a_later_sigint_ends_the_wait(monkeypatch: pytest.MonkeyPatch) -> None:
     now = [100.0]
     monkeypatch.setattr("disqo.shift.time", type("Clock", (), {"monotonic": lambda: now[0]}))
