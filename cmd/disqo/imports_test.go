@@ -179,11 +179,11 @@ func TestBrokersInTestsHaveFourThreads(t *testing.T) {
 // go mod tidy gives a program the modules of the packages that it imports, and also those of their tests.
 func TestClientNeedsNoModuleOfTheBroker(t *testing.T) {
 	t.Parallel()
-	for _, p := range goList[pkg](t, "GOOS=linux", "./client", "./client/task", "./client/internal/pace", "./server/tests/examples") {
+	light := []string{"./client", "./client/task", "./client/internal/pace", "./client/internal/taskname", "./server/tests/examples"}
+	for _, p := range goList[pkg](t, "GOOS=linux", light...) {
 		for _, imported := range slices.Concat(p.Imports, p.TestImports, p.XTestImports) {
 			isStandard := !strings.Contains(imported, ".")
-			isLight := within(imported, testify, "github.com/redis/go-redis/v9") || slices.Contains(
-				[]string{"/client", "/client/task", "/client/internal/pace", "/server/tests/examples"}, strings.TrimPrefix(imported, module))
+			isLight := within(imported, testify, "github.com/redis/go-redis/v9") || slices.Contains(light, "."+strings.TrimPrefix(imported, module))
 			assert.True(t, isStandard || isLight, "%s imports %s; tests with a broker belong in client/internal", p.ImportPath, imported)
 		}
 	}
