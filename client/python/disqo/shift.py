@@ -72,6 +72,10 @@ class Shift:
         elif number == signal.SIGINT and time.monotonic() > self.stopping + _ECHO_TIME:
             self.hurry()
 
+    def hint(self) -> str:
+        """Return the end of a line that says what a stop waits for."""
+        return "; press Ctrl-C again to stop now" if self.signal == signal.SIGINT else ""
+
     def cut(self) -> float:
         """Return when the running jobs are cancelled."""
         since = min(self.stopping or math.inf, self.failed or math.inf)

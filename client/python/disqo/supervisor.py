@@ -246,7 +246,7 @@ class _Supervisor:
     def _log_stop(self) -> None:
         busy = self.status().busy
         if busy:
-            hint = "; press Ctrl-C again to stop now" if self.shift.signal == signal.SIGINT else ""
+            hint = self.shift.hint()
             log.warning("supervisor stops, and waits up to %g s for: %s%s", self.shift.stop_time, listing(busy), hint)
 
     def status(self) -> Status:

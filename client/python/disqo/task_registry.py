@@ -49,7 +49,7 @@ class Registry:
         message = Message(name, dict(values), {})
         return _around(self.on_enqueue, message, lambda: add(write_body(name, args, message.headers)))
 
-    def run(self, job: Job, body: Body, complete: Callable[[Any, Job], object]) -> None:
+    def run(self, job: Job, body: Body, complete: Callable[[Any, object], object]) -> None:
         """Call a task's function inside the middleware, and set the job's result.
 
         complete waits for a coroutine, which gets this thread's context variables. So middleware never blocks the
@@ -63,7 +63,7 @@ class Registry:
         token = running.set(RunningTask(job, body.headers, body.counts))
         try:
             message = Message(body.task, dict(values), body.headers)
-            value = _around(self.on_run, message, lambda: complete(call(), job))
+            value = _around(self.on_run, message, lambda: complete(call(), job.cancelled))
         finally:
             running.reset(token)
         try:

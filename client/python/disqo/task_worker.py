@@ -79,7 +79,7 @@ class TaskWorker(Worker):
         if body.task == BATCH_TASK:
             Delivery(self._client, job, body).run()
         else:
-            self._registry.run(job, body, lambda value, _: self._runner.complete(value, job.cancelled))
+            self._registry.run(job, body, self._runner.complete)
 
     def _label_of(self, job: Job) -> str:
         """Return a job's task for metrics, or "" for an unknown one: its name could be anything."""

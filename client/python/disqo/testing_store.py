@@ -65,7 +65,7 @@ class _Delivery(Job):
         return True  # nothing is retried here
 
 
-def _complete(value: Any, _: Job) -> Any:
+def _complete(value: Any, _: object) -> Any:
     """Run a coroutine in a new event loop. That needs its own thread if the test itself is a coroutine."""
     async def wait() -> Any:
         return await value

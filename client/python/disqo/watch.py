@@ -2,7 +2,6 @@
 
 import math
 import os
-import signal
 import threading
 import time
 from typing import Callable, List, NamedTuple, Set
@@ -100,7 +99,7 @@ class Watch:
     def _log_stop(self) -> None:
         names = [job._name for job, entry in self._roster.running() if not entry.is_stuck]
         left = self._shift.cut() - time.monotonic()
-        hint = "; press Ctrl-C again to stop now" if self._shift.signal == signal.SIGINT else ""
+        hint = self._shift.hint()
         if not self._shift.running and not self._shift.ended:
             log.warning("worker stops, and waits for on_start%s", hint)
         elif names and left > 0:

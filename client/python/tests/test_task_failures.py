@@ -5,12 +5,11 @@ import gc
 import logging
 import threading
 import weakref
-from contextlib import contextmanager
-from typing import Any, Iterator, List
+from typing import Any, ContextManager, Iterator, List
 
 import pytest
 from broker import Broker, until
-from test_worker import working
+from test_worker import in_thread, working
 
 import disqo
 
@@ -34,17 +33,8 @@ def deaths(app: disqo.App) -> List[Any]:
     return found
 
 
-@contextmanager
-def running(app: disqo.App, **options: Any) -> Iterator[disqo.Worker]:
-    worker = app.worker(**options)
-    thread = threading.Thread(target=worker.run, daemon=True)
-    thread.start()
-    try:
-        yield worker
-    finally:
-        worker.stop()
-        thread.join(60)
-        assert not thread.is_alive()
+def running(app: disqo.App, **options: Any) -> ContextManager[disqo.Worker]:
+    return in_thread(app.worker(**options))
 
 
 @pytest.mark.parametrize("delay", [3600, 3 * 86400])

@@ -7,7 +7,7 @@ import threading
 import time
 from contextlib import contextmanager
 from pathlib import Path
-from typing import Any, Callable, Iterator, List
+from typing import Any, Callable, ContextManager, Iterator, List
 
 import pytest
 from broker import Broker, free_port, join, until, with_short_lease
@@ -15,11 +15,14 @@ from broker import Broker, free_port, join, until, with_short_lease
 import disqo
 
 
-@contextmanager
 def working(client: disqo.Client, queues: Any, handle: Callable[[disqo.Job], object],
-            **options: Any) -> Iterator[disqo.Worker]:
+            **options: Any) -> ContextManager[disqo.Worker]:
+    return in_thread(disqo.Worker(client, queues, handle, **options))
+
+
+@contextmanager
+def in_thread(worker: disqo.Worker) -> Iterator[disqo.Worker]:
     """Run a worker in a thread."""
-    worker = disqo.Worker(client, queues, handle, **options)
     thread = threading.Thread(target=worker.run, daemon=True)
     thread.start()
     try:
