@@ -6,14 +6,16 @@ One level below, a program adds jobs with Client.add. A Worker gets them, calls 
 and tells the broker how it ended. Both change to another node of the cluster when one is gone.
 
 disqo.celery makes Disqo the broker of a Celery application.
+
+The subpackages whose names begin with an underscore are private, and change without notice.
 """
 
 import disqo.testing as testing
 
 from .app import App
 from .client import Client
-from .errors import (AddError, DisqoError, NotEnoughCopies, OutOfMemory, QueueFull, QueuePaused,
-                     TaskDead, TaskGone, Unanswered, Unreachable, WaitTimeout)
+from .errors import (AddError, DisqoError, NotEnoughCopies, OutOfMemory, QueueFull, QueuePaused, TaskDead, TaskGone,
+                     Unanswered, Unreachable, WaitTimeout)
 from .results import Outcome
 from .task import Call, Task
 from .task_context import RunningTask, current_task

@@ -11,11 +11,11 @@ import re
 import sys
 from typing import List, Tuple
 
+from ._command.console import UsageError
+from ._command.run import run_worker
+from ._command.supervised import Link
+from ._command.supervisor import supervise
 from .app import App
-from .command import run_worker
-from .console import UsageError
-from .supervised import Link
-from .supervisor import supervise
 
 
 def _names(text: str) -> List[str]:

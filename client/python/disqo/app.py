@@ -9,19 +9,19 @@ from datetime import datetime
 from typing import (TYPE_CHECKING, Any, Callable, Coroutine, Dict, Iterable, Iterator, Optional, Protocol, Sequence,
                     Tuple, TypeVar, Union, overload)
 
-from .batch_state import KEEP_TIME, TASKS_MAX, State, parts_of, write_state
+from ._connections.durations import Duration
+from ._tasks.batch_state import KEEP_TIME, TASKS_MAX, State, parts_of, write_state
+from ._tasks.function import Function
+from ._tasks.options import KEY_OPTIONS, Options, changed, check_duration, check_name, check_together, for_now
+from ._tasks.outbox import USUAL_TABLE, check_table
+from ._tasks.registry import Middleware, Registry
+from ._tasks.store import BrokerStore
+from ._tasks.worker import TaskWorker
 from .client import SECONDS_MAX, Client
-from .durations import Duration
 from .errors import AddError, DisqoError, InvalidType, InvalidValue
-from .outbox import USUAL_TABLE, check_table
 from .task import Call, P, R, Task, in_thread
 from .task_format import Message
-from .task_function import Function
 from .task_handles import BatchHandle
-from .task_options import KEY_OPTIONS, Options, changed, check_duration, check_name, check_together, for_now
-from .task_registry import Middleware, Registry
-from .task_store import BrokerStore
-from .task_worker import TaskWorker
 from .worker import Worker
 
 if TYPE_CHECKING:

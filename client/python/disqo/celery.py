@@ -23,29 +23,27 @@ from kombu.transport import virtual
 from kombu.utils.json import dumps
 
 from . import kombu_plugin  # noqa: F401  an import of this module is enough to know disqo://
-from . import (
-    celery_attempts, celery_calls, celery_carrier, celery_chords, celery_followups, celery_keys, celery_process,
-    celery_retries, celery_tasks, celery_version, celery_worker)
-from .celery_admission import Admission
-from .celery_outbox import Step
-from .celery_rates import Rates
-from .celery_running import progress as progress, raise_if_cancelled as raise_if_cancelled  # noqa: F401  for tasks
+from ._celery import attempts, calls, carrier, chords, followups, keys, process, retries, tasks, version, worker
+from ._celery.admission import Admission
+from ._celery.outbox import Step
+from ._celery.rates import Rates
+from ._celery.running import progress as progress, raise_if_cancelled as raise_if_cancelled  # noqa: F401  for tasks
+from ._connections.keys import explain_replace
+from ._connections.node import ANSWER_TIME, KEEPALIVE_TIME
+from ._connections.nodes import DEFAULT_PORT
+from ._kombu.consume import Fetcher, Subscription, weakly
+from ._kombu.held import Held
+from ._kombu.inbox import Inbox
+from ._kombu.lifetime import Lifetime, lifetime_of
+from ._kombu.message import USUAL_PRIORITY, decode, is_reply, is_result, one_call_key, options, priority, seconds_until
+from ._kombu.options import of_client, warn_of_ignored, without_empty
+from ._kombu.routing import Routing
+from ._kombu.turns import Turns
+from ._worker.leases import Leases, repeats
+from ._worker.reasons import reason_of
 from .client import Client
-from .consume import Fetcher, Subscription, weakly
 from .errors import NODE_FAILURES, Action, QueueFull, Unanswered, action, code
-from .held import Held
-from .inbox import Inbox
 from .job import Job, jobs_of
-from .keys import explain_replace
-from .leases import Leases, repeats
-from .lifetime import Lifetime, lifetime_of
-from .message import USUAL_PRIORITY, decode, is_reply, is_result, one_call_key, options, priority, seconds_until
-from .node import ANSWER_TIME, KEEPALIVE_TIME
-from .nodes import DEFAULT_PORT
-from .options import of_client, warn_of_ignored, without_empty
-from .reasons import reason_of
-from .routing import Routing
-from .turns import Turns
 
 log = logging.getLogger("disqo")
 
@@ -134,19 +132,19 @@ class Channel(Routing, virtual.Channel):  # type: ignore[misc]
         try may have added a job. So they keep the key of the job.
         """
         properties = message["properties"]
-        key = properties.pop(_KEY, None) or celery_followups.key(message) or self._key_of_call()
-        celery_tasks.set_group(message)
-        celery_keys.settle(message)
+        key = properties.pop(_KEY, None) or followups.key(message) or self._key_of_call()
+        tasks.set_group(message)
+        keys.settle(message)
         self._inplace_augment_message(message, exchange, routing_key)
         route = functools.partial(self._route, message, exchange, routing_key, key=key, **kwargs)
         try:
-            return celery_followups.persist(route)
+            return followups.persist(route)
         except redis.ResponseError as e:
             properties[_KEY] = key
-            error = celery_retries.refusal(e)
+            error = retries.refusal(e)
             # kombu's retry policy applies to a full queue too.
-            if not isinstance(error, self.connection.recoverable_connection_errors) or celery_calls.is_last_publish():
-                celery_chords.abandon(self._client, message)
+            if not isinstance(error, self.connection.recoverable_connection_errors) or calls.is_last_publish():
+                chords.abandon(self._client, message)
             raise error from e
         except Exception:
             properties[_KEY] = key
@@ -154,7 +152,7 @@ class Channel(Routing, virtual.Channel):  # type: ignore[misc]
 
     def _key_of_call(self) -> str:
         """Return a new key, or "" if nothing repeats the publish. A key takes the broker's memory after its job."""
-        is_single = celery_calls.is_last_publish() and not self.retry_on_timeout and not celery_followups.in_worker()
+        is_single = calls.is_last_publish() and not self.retry_on_timeout and not followups.in_worker()
         return "" if is_single else one_call_key()
 
     def _route(self, message: Dict[str, Any], exchange: str, routing_key: str, **kwargs: Any) -> Any:
@@ -169,11 +167,11 @@ class Channel(Routing, virtual.Channel):  # type: ignore[misc]
         return self._put(routing_key, message, **kwargs)
 
     def _put(self, queue: str, message: Dict[str, Any], key: str = "", **kwargs: Any) -> None:
-        if not celery_retries.hand_over(self._client, self._prefix, queue, message):
-            if celery_calls.continues_work() or celery_tasks.is_retry(message):
-                celery_chords.note(message, celery_followups.add(self, Step(queue, message, key)))
+        if not retries.hand_over(self._client, self._prefix, queue, message):
+            if calls.continues_work() or tasks.is_retry(message):
+                chords.note(message, followups.add(self, Step(queue, message, key)))
             else:
-                celery_chords.note(message, self._add(queue, message, key, followup=False))
+                chords.note(message, self._add(queue, message, key, followup=False))
 
     def _add(self, queue: str, message: Dict[str, Any], key: str, followup: bool) -> str:
         """Add the job of a message, and return its id.
@@ -195,7 +193,7 @@ class Channel(Routing, virtual.Channel):  # type: ignore[misc]
         spread = self._spread and not is_result(message)
         client = self._client if spread else self._ordered_client
         level = USUAL_PRIORITY if in_order else self._priority(message)
-        keying = celery_keys.keying(message["properties"])
+        keying = keys.keying(message["properties"])
         words = options(message, retry, level, key, self.keep, lifetime_of(settings, spread), delayed=not in_order,
                         followup=followup, own_key=keying.words)
         repeat = followup or bool(self.retry_on_timeout)
@@ -207,7 +205,7 @@ class Channel(Routing, virtual.Channel):  # type: ignore[misc]
             reply = e
         if keying.replaces and not repeat and action(reply) is Action.REPEAT_WITH_KEY:
             # kombu does not repeat this error.
-            raise celery_retries.Refused(
+            raise retries.Refused(
                 f"the task may have been added; it is not sent again, because it could replace a later one: {reply}"
             ) from reply
         if isinstance(reply, Exception):
@@ -275,17 +273,17 @@ class Channel(Routing, virtual.Channel):  # type: ignore[misc]
         try:
             message = decode(job.body)
             self.Message(message, channel=self)
-            carried = celery_carrier.take(message)
-            message["properties"] = {**celery_retries.unmarked(message["properties"]), "delivery_tag": job.delivery}
+            carried = carrier.take(message)
+            message["properties"] = {**retries.unmarked(message["properties"]), "delivery_tag": job.delivery}
             message["properties"]["delivery_info"]["redelivered"] = job.tries > 0
-            if celery_tasks.is_task(message):
-                celery_attempts.update(self._client, job, message)
+            if tasks.is_task(message):
+                attempts.update(self._client, job, message)
                 self.qos.set_due(job.delivery, seconds_until(message["headers"].get("eta")))
         except Exception as e:  # whatever kombu makes of it, every consumer would fail in the same way
             self.qos.bury(job.delivery, reason_of(e), e)
             return None
         if carried:
-            celery_carrier.resume(self, job.delivery, message, carried)
+            carrier.resume(self, job.delivery, message, carried)
             return None
         return message
 
@@ -321,7 +319,7 @@ class Channel(Routing, virtual.Channel):  # type: ignore[misc]
             super().after_reply_message_received(queue)
 
     def _size(self, queue: str) -> int:
-        return 0 if celery_calls.ignores_size() else int(self._execute("QLEN", self._prefix + queue, "CLUSTER"))
+        return 0 if calls.ignores_size() else int(self._execute("QLEN", self._prefix + queue, "CLUSTER"))
 
     def _purge(self, queue: str) -> int:
         """Delete the messages that no worker has.
@@ -336,7 +334,7 @@ class Channel(Routing, virtual.Channel):  # type: ignore[misc]
 
     def basic_consume(self, queue: str, no_ack: bool, *args: Any, **kwargs: Any) -> None:
         """Begin to get the messages of a queue."""
-        celery_worker.extend()
+        worker.extend()
         for exchange, key, _ in self.state.queue_bindings(queue):
             if self.typeof(exchange).type == "fanout" and queue not in self._subscriptions:
                 self._subscriptions[queue] = Subscription(
@@ -361,7 +359,7 @@ class Channel(Routing, virtual.Channel):  # type: ignore[misc]
     def _deliver_broadcast(self, queue: str, message: Dict[str, Any]) -> bool:
         if queue not in self._active_queues:
             return False
-        celery_worker.broadcast.set(message["properties"]["delivery_tag"])
+        worker.broadcast.set(message["properties"]["delivery_tag"])
         self.connection._callbacks[queue](message)
         return True
 
@@ -423,7 +421,7 @@ class Channel(Routing, virtual.Channel):  # type: ignore[misc]
             self.qos.give_back(tag)
         if not self.qos.pass_on(tag):
             return False
-        if not celery_process.consumer() or not celery_tasks.is_task(message):  # a task starts in the pool
+        if not process.consumer() or not tasks.is_task(message):  # a task starts in the pool
             self.qos.started(tag)
         if self._no_ack[queue]:
             self.qos.ack(tag)
@@ -461,7 +459,7 @@ class Transport(virtual.Transport):  # type: ignore[misc]
     tls = False
 
     connection_errors = virtual.Transport.connection_errors + (
-        *NODE_FAILURES, QueueFull, celery_retries.NotReady, redis.ConnectionError, OSError)
+        *NODE_FAILURES, QueueFull, retries.NotReady, redis.ConnectionError, OSError)
     channel_errors = virtual.Transport.channel_errors + (redis.ResponseError,)
     # After these, kombu connects and tries again, as often as the retry policy says. If they had
     # no such name, it would give up at the second one in a row.
@@ -471,7 +469,7 @@ class Transport(virtual.Transport):  # type: ignore[misc]
         asynchronous=True, exchange_type=frozenset(["direct", "topic", "fanout"]))
 
     def __init__(self, client: Any, **kwargs: Any) -> None:
-        celery_version.warn_if_untested()
+        version.warn_if_untested()
         client.transport_options = without_empty(client.transport_options)
         super().__init__(client, **kwargs)
         addresses, settings = _addresses(client), of_client(client, self.tls)
@@ -485,7 +483,7 @@ class Transport(virtual.Transport):  # type: ignore[misc]
         self.identity = hashlib.sha256(repr((sorted(set(addresses)), self.prefix, client.userid)).encode()).digest()
         self.inbox = Inbox()
         self._loop: Any = None
-        celery_worker.prepare_pool()
+        worker.prepare_pool()
 
     def driver_version(self) -> str:
         """Return the version of the library that connects."""
@@ -494,7 +492,7 @@ class Transport(virtual.Transport):  # type: ignore[misc]
     def establish_connection(self) -> Any:
         """Connect to the first node that answers."""
         limit = self.client.transport_options.get("socket_timeout") or ANSWER_TIME
-        celery_followups.persist(functools.partial(self.disqo.execute, "PING", limit=limit))
+        followups.persist(functools.partial(self.disqo.execute, "PING", limit=limit))
         return super().establish_connection()
 
     def close_connection(self, connection: Any) -> None:

@@ -8,19 +8,19 @@ from typing import Any, Dict, Iterable, List, Optional, Sequence, Tuple, Union
 
 import redis
 
-from .adding import add_jobs
-from .compat import too_old, warn_of_old_node
-from .durations import Duration, seconds_of
+from ._connections.adding import add_jobs
+from ._connections.compat import too_old, warn_of_old_node
+from ._connections.durations import Duration, seconds_of
+from ._connections.keys import cancel, cancel_key, explain_replace, find, key_options
+from ._connections.node import ANSWER_TIME, Command, Kept, Node, Release
+from ._connections.nodes import Nodes
+from ._connections.pauses import pauses
+from ._connections.replies import fields as fields
+from ._connections.settings import Settings
+from ._worker.handlers import waiting_for
 from .errors import (NODE_FAILURES, Action, DisqoError, InvalidValue, Unreachable, WaitTimeout, action, own_errors,
                      refusal, temporary)
-from .handlers import waiting_for
-from .keys import cancel, cancel_key, explain_replace, find, key_options
-from .node import ANSWER_TIME, Command, Kept, Node, Release
-from .nodes import Nodes
-from .pauses import pauses
-from .replies import fields as fields
 from .results import Outcome, outcome_of
-from .settings import Settings
 
 Text = Union[str, bytes]
 

@@ -4,14 +4,14 @@ import threading
 from dataclasses import dataclass, field
 from typing import Any, List, Optional
 
+from ._connections.replies import fields
+from ._worker.failures import show
+from ._worker.handlers import Cancellation
+from ._worker.job_log import printable, task_prefix, with_task
+from ._worker.leases import Leases, repeats
+from ._worker.progress import encode
 from .client import Client, Text
 from .errors import DisqoError, InvalidType
-from .failures import show
-from .handlers import Cancellation
-from .job_log import printable, task_prefix, with_task
-from .leases import Leases, repeats
-from .progress import encode
-from .replies import fields
 
 
 @dataclass(eq=False)

@@ -4,8 +4,8 @@ import json
 from dataclasses import dataclass
 from typing import Any, List, Optional, Union
 
+from ._worker.job_log import log, printable, task_prefix
 from .errors import code
-from .job_log import log, printable, task_prefix
 
 _BYTES_MAX = 1 << 20  # the largest result that the broker takes
 

@@ -11,14 +11,14 @@ from dataclasses import dataclass
 from datetime import datetime
 from typing import TYPE_CHECKING, Any, Callable, Coroutine, Dict, Generic, Optional, Tuple, TypeVar
 
-from .durations import Duration
+from ._connections.durations import Duration
+from ._tasks.function import Function
+from ._tasks.options import Options, changed, check_name
+from ._tasks.outbox import Cursor, insert
+from ._tasks.registry import Registry
 from .errors import InvalidValue
-from .outbox import Cursor, insert
 from .task_format import write_body
-from .task_function import Function
 from .task_handles import Handle
-from .task_options import Options, changed, check_name
-from .task_registry import Registry
 
 if sys.version_info >= (3, 10):
     from typing import ParamSpec

@@ -4,8 +4,8 @@ import json
 from dataclasses import dataclass
 from typing import Any, Dict, NamedTuple, NoReturn, Optional
 
+from ._tasks.values import Mismatch, codec_for
 from .errors import InvalidType, UnreadableTask
-from .task_values import Mismatch, codec_for
 
 
 @dataclass(frozen=True)

@@ -2,13 +2,13 @@
 
 from typing import Generic, Optional, TypeVar
 
-from .durations import Duration, seconds_of
+from ._connections.durations import Duration, seconds_of
+from ._connections.node import ANSWER_TIME
+from ._tasks.function import Function
+from ._tasks.store import Store
+from ._tasks.values import Mismatch
 from .errors import DisqoError, InvalidValue, TaskDead, TaskGone
-from .node import ANSWER_TIME
 from .task_format import COUNTS, Counts, from_json
-from .task_function import Function
-from .task_store import Store
-from .task_values import Mismatch
 
 R = TypeVar("R", covariant=True)
 

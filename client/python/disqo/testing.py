@@ -12,10 +12,10 @@ Retries, time limits, priorities, groups, TTLs, queue settings, rights, size lim
 from contextlib import contextmanager
 from typing import Any, Dict, Iterator, List
 
+from ._tasks.memory_store import MemoryStore
 from .app import App
 from .task import Task
 from .task_format import read_body
-from .testing_store import MemoryStore
 
 __all__ = ["Capture", "capture"]
 

@@ -2,7 +2,7 @@
 
 import math
 
-from .durations import Duration, seconds_of
+from ._connections.durations import Duration, seconds_of
 from .errors import InvalidValue, own_errors
 
 

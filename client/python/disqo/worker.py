@@ -8,25 +8,25 @@ import time
 from concurrent.futures import CancelledError
 from typing import Any, Callable, List, Optional, Sequence, TypeVar, Union
 
-from .acks import Acks, Refill, Success
+from ._connections.durations import Duration, seconds_of
+from ._connections.pauses import pauses
+from ._worker.acks import Acks, Refill, Success
+from ._worker.endings import DONE, INTERRUPTED, Endings
+from ._worker.fetching import Fetch
+from ._worker.handlers import Cancellation, Runner, clear_frames
+from ._worker.job_log import keep_enabled, log
+from ._worker.leases import Leases
+from ._worker.process import stop_on_signals
+from ._worker.reasons import describe
+from ._worker.roster import Entries, Entry, Roster
+from ._worker.shift import Shift
+from ._worker.threads import Threads, Work
+from ._worker.watch import Watch
 from .client import Client
-from .durations import Duration, seconds_of
-from .endings import DONE, INTERRUPTED, Endings
 from .errors import NODE_FAILURES, InvalidType, InvalidValue, own_errors
-from .fetching import Fetch
-from .handlers import Cancellation, Runner, clear_frames
 from .job import Job as Job, is_suspect as is_suspect, jobs_of as jobs_of
-from .job_log import keep_enabled, log
-from .leases import Leases
-from .pauses import pauses
-from .process import stop_on_signals
-from .reasons import describe
 from .results import result_option
-from .roster import Entries, Entry, Roster
-from .shift import Shift
-from .threads import Threads, Work
 from .verdicts import Bury as Bury, Fail as Fail, Postpone as Postpone  # noqa: F401  released versions have them here
-from .watch import Watch
 
 _FETCH_TIME = 2.0  # seconds; the longest wait of a GETJOB, and so of a worker that stops
 _PAUSE_STEP = 0.1

@@ -10,9 +10,9 @@ from test_worker import working
 from wire import Wire
 
 import disqo
-from disqo.acks import Acks, Success
-from disqo.leases import Leases
-from disqo.threads import Threads, Work
+from disqo._worker.acks import Acks, Success
+from disqo._worker.leases import Leases
+from disqo._worker.threads import Threads, Work
 
 
 @pytest.mark.parametrize("malformed", [[], ["no id"]])

@@ -16,7 +16,7 @@ import disqo.celery
 def never_quiet(monkeypatch: pytest.MonkeyPatch) -> None:
     """Keep a stall of the machine from causing a PING."""
     for name in "_QUIET_TIME", "_STALE_TIME":
-        monkeypatch.setattr(f"disqo.node.{name}", 600)
+        monkeypatch.setattr(f"disqo._connections.node.{name}", 600)
 
 
 @pytest.fixture
@@ -27,7 +27,7 @@ def seldom(monkeypatch: pytest.MonkeyPatch) -> None:
 
 
 def test_add_delayed_add_and_task(broker: Broker, wire: Wire, monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr("disqo.settings._FRESH_TIME", 600)
+    monkeypatch.setattr("disqo._connections.settings._FRESH_TIME", 600)
     with disqo.Client(broker.address, discover=False) as client:
         @disqo.App(client).task(queue="q")
         def task() -> None:
@@ -73,12 +73,12 @@ def test_a_new_ttl_is_noticed(broker: Broker, seldom: None, monkeypatch: pytest.
         broker.run("QSET", "q", "TTL", 3000)
         assert client.settings("q")["ttl"] == 3000
         broker.run("QSET", "q", "TTL", 4000)
-        monkeypatch.setattr("disqo.settings._GRACE_TIME", 0)
+        monkeypatch.setattr("disqo._connections.settings._GRACE_TIME", 0)
         assert ttl() == pytest.approx(5000, abs=100)
 
 
 def test_a_quiet_frozen_node_fails_no_add(cluster: List[Broker], seldom: None, monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr("disqo.node._QUIET_TIME", 0)
+    monkeypatch.setattr("disqo._connections.node._QUIET_TIME", 0)
     leader = cluster[0].run("INFO", "cluster")["cluster_leader"]
     follower = next(node for node in cluster if node.run("CLUSTER", "MYID").decode() != str(leader))
     with disqo.Client(follower.address) as client:

@@ -10,8 +10,9 @@ from apps import app_at, reason, serving
 from broker import Broker, until
 
 import disqo
-from disqo import Counts, batch_steps
-from disqo.batch_state import State
+from disqo import Counts
+from disqo._tasks import batch_steps
+from disqo._tasks.batch_state import State
 from disqo.task_format import read_body
 from disqo.worker import jobs_of
 

@@ -98,7 +98,7 @@ def test_hook_runs_between_the_report_and_the_next_job(
 
 
 def test_a_job_does_not_wait_for_a_hook_that_becomes_slow(broker: Broker, monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr("disqo.roster._TURN_TIME", 0)
+    monkeypatch.setattr("disqo._worker.roster._TURN_TIME", 0)
     go = threading.Event()
     with disqo.Client(broker.address) as client:
         *_, last = client.add_many("q", "abc")
@@ -130,7 +130,7 @@ def test_a_report_under_way_holds_up_no_other_handler(broker: Broker, wire: Wire
 def test_a_late_fetch_starts_no_more_jobs_than_handlers(
         broker: Broker, wire: Wire, monkeypatch: pytest.MonkeyPatch, retry: int) -> None:
     """The handler of a slow report has taken another job. An at-most-once job waits, and others go back."""
-    monkeypatch.setattr("disqo.roster._TURN_TIME", 0)
+    monkeypatch.setattr("disqo._worker.roster._TURN_TIME", 0)
     begun = threading.Event()
     events = []
 
@@ -213,7 +213,7 @@ def test_a_busy_worker_leaves_a_leaving_node(cluster: List[Broker]) -> None:
 
 def test_a_busy_worker_returns_to_its_address_and_goes_on_with_discovery(
         cluster: List[Broker], wire: Wire, monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr("disqo.nodes._LIST_AGAIN", 0)
+    monkeypatch.setattr("disqo._connections.nodes._LIST_AGAIN", 0)
     own = cluster[0]
     with disqo.Client(own.address) as client:
         client.execute("PING")
@@ -293,5 +293,5 @@ def test_an_idle_worker_closes_the_connections_of_its_busy_time(
         with working(client, "q", handle, handlers=5):
             until(lambda: connections() == 5, "each report has a connection")
             go.set()
-            monkeypatch.setattr("disqo.node._STALE_TIME", 0)
+            monkeypatch.setattr("disqo._connections.node._STALE_TIME", 0)
             until(lambda: connections() == 2, "the others are closed")

@@ -19,7 +19,7 @@ from test_failures import work
 
 import disqo
 import disqo.celery
-from disqo.leases import Lease
+from disqo._worker.leases import Lease
 
 
 @pytest.fixture
@@ -90,8 +90,8 @@ def test_add_that_crosses_the_close_goes_to_another_node(broker: Broker, confirm
 
 
 def test_connection_that_a_balancer_has_dropped_gets_no_job(broker: Broker, monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr("disqo.node._STALE_TIME", 0)
-    monkeypatch.setattr("disqo.node._STALE_ANSWER_TIME", 0.1)
+    monkeypatch.setattr("disqo._connections.node._STALE_TIME", 0)
+    monkeypatch.setattr("disqo._connections.node._STALE_ANSWER_TIME", 0.1)
     with Balancer(broker) as balancer, disqo.Client(balancer.address, discover=False) as client:
         client.add("q", "a")
         balancer.drop_silently()
@@ -101,12 +101,12 @@ def test_connection_that_a_balancer_has_dropped_gets_no_job(broker: Broker, monk
 
 @pytest.mark.parametrize("clock", ["monotonic", "time"])
 def test_no_idle_connection_is_used_after_a_freeze(broker: Broker, monkeypatch: pytest.MonkeyPatch, clock: str) -> None:
-    monkeypatch.setattr("disqo.node._STALE_TIME", 600)  # no PING finds out
+    monkeypatch.setattr("disqo._connections.node._STALE_TIME", 600)  # no PING finds out
     with Balancer(broker) as balancer, disqo.Client(balancer.address, discover=False) as client:
         client.add("q", "a")
         balancer.drop_silently()
         clocks = {"monotonic": time.monotonic, "time": time.time, clock: lambda: getattr(time, clock)() + 31}
-        monkeypatch.setattr("disqo.connection.time", SimpleNamespace(**clocks))
+        monkeypatch.setattr("disqo._connections.connection.time", SimpleNamespace(**clocks))
         client.add("q", "b")
     assert broker.jobs() == 2
 
@@ -114,7 +114,7 @@ def test_no_idle_connection_is_used_after_a_freeze(broker: Broker, monkeypatch: 
 def test_no_connection_of_a_running_job_is_idle(broker: Broker, monkeypatch: pytest.MonkeyPatch) -> None:
     lease = Lease("job", print)
     assert lease.update(0, 300) and lease.next == 5
-    monkeypatch.setattr("disqo.leases.KEEPALIVE_TIME", 0.01)
+    monkeypatch.setattr("disqo._worker.leases.KEEPALIVE_TIME", 0.01)
 
     def are_used() -> bool:
         pings = sum(sent.partition(b"HELD")[2].count(b"PING") for sent in balancer.sent)

@@ -11,9 +11,9 @@ from broker import Broker, first_command, until, with_short_lease
 from test_worker import working
 
 import disqo
-from disqo.consume import Subscription
+from disqo._kombu.consume import Subscription
+from disqo._worker.failures import pause
 from disqo.errors import refusal
-from disqo.failures import pause
 
 DAY = 86400
 OLDNODE = "OLDNODE a node is of version 0.3"
@@ -43,7 +43,7 @@ def raising(error: BaseException) -> Callable[[disqo.Job], None]:
 @contextmanager
 def intercepted(monkeypatch: pytest.MonkeyPatch, errors: Dict[str, List[str]]) -> Iterator[None]:
     """Let a node answer the next commands that have one of these words with the errors for that word."""
-    run = disqo.node.Node.run
+    run = disqo._connections.node.Node.run
     parser = redis.Connection()._parser
 
     def refusing(node: Any, commands: Any, *args: Any) -> Any:
@@ -52,7 +52,7 @@ def intercepted(monkeypatch: pytest.MonkeyPatch, errors: Dict[str, List[str]]) -
                 return [parser.parse_error(texts.pop(0))]
         return run(node, commands, *args)
 
-    monkeypatch.setattr("disqo.node.Node.run", refusing)
+    monkeypatch.setattr("disqo._connections.node.Node.run", refusing)
     yield
     assert not any(errors.values())
 
@@ -65,7 +65,7 @@ class Unprintable(BaseException):
 @pytest.mark.parametrize("error", [SystemExit(), Unprintable(), ValueError("\udcff")])
 def test_job_waits_after_its_second_failure(
         broker: Broker, monkeypatch: pytest.MonkeyPatch, error: BaseException) -> None:
-    monkeypatch.setattr("disqo.failures.pause", lambda tries: 600 * pause(tries))
+    monkeypatch.setattr("disqo._worker.failures.pause", lambda tries: 600 * pause(tries))
     with disqo.Client(broker.address) as client:
         job = client.add("q", "x")
         work(client, "q", raising(error), 2)
@@ -226,8 +226,8 @@ def test_handler_hears_of_an_outage_and_its_job_is_kept_afterwards(broker: Broke
 
 def test_subscription_leaves_a_frozen_node(broker: Broker, monkeypatch: pytest.MonkeyPatch) -> None:
     """The first node confirms the subscription, and then says nothing."""
-    monkeypatch.setattr("disqo.consume._POLL_TIME", 0.02)
-    monkeypatch.setattr("disqo.consume.ANSWER_TIME", 0.1)
+    monkeypatch.setattr("disqo._kombu.consume._POLL_TIME", 0.02)
+    monkeypatch.setattr("disqo._kombu.consume.ANSWER_TIME", 0.1)
     with socket.create_server(("127.0.0.1", 0)) as server:
         address = f"127.0.0.1:{server.getsockname()[1]}"
 

@@ -38,8 +38,8 @@ def test_a_group_rests(broker: Broker, caplog: pytest.LogCaptureFixture) -> None
         for group in "ann", "ann", "bob":
             client.add(queue, group, group=group)
         job = disqo.worker.jobs_of(client.getjob([queue], 1, 0, False, tries=True))[0]
-        leases = disqo.leases.Leases(client)
-        disqo.failures.postpone(client, leases, job.delivery, 0, 60, group=True)
+        leases = disqo._worker.leases.Leases(client)
+        disqo._worker.failures.postpone(client, leases, job.delivery, 0, 60, group=True)
         assert [row[2] for row in broker.run("GETJOB", "NOHANG", "COUNT", 9, "FROM", queue)] == others
     assert caplog.text.count("postponed without its group") == 1
 

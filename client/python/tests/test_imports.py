@@ -1,32 +1,55 @@
-"""The modules of the package import each other in one direction."""
+"""The modules of the package import each other in one direction, and the released ones stay where they are."""
 
 import ast
 from graphlib import TopologicalSorter
+from importlib import import_module
 from importlib.util import resolve_name
 from pathlib import Path
 from typing import Iterator
 
+import pytest
+
 import disqo
-from disqo import celery_cancel, celery_worker
+
+ROOT = Path(disqo.__file__).parent.parent
 
 
 def imports(file: Path) -> Iterator[str]:
     """Yield the full name of everything that a module imports, even inside a function."""
+    package = ".".join(file.relative_to(ROOT).parent.parts)
     for node in ast.walk(ast.parse(file.read_bytes())):
         if isinstance(node, ast.Import):
             yield from (alias.name for alias in node.names)
         elif isinstance(node, ast.ImportFrom):
-            module = resolve_name("." * node.level + (node.module or ""), "disqo")
+            module = resolve_name("." * node.level + (node.module or ""), package)
             yield module
             yield from (f"{module}.{alias.name}" for alias in node.names)
 
 
+def name_of(file: Path) -> str:
+    return ".".join(file.relative_to(ROOT).with_suffix("").parts).removesuffix(".__init__")
+
+
 def test_no_import_cycle() -> None:
-    files = Path(disqo.__file__).parent.glob("*.py")
-    graph = {f"disqo.{file.stem}".removesuffix(".__init__"): set(imports(file)) for file in files}
-    assert "disqo.celery_outcomes" in graph["disqo.celery_worker"], "lazy imports count"
+    graph = {name_of(file): set(imports(file)) for file in (ROOT / "disqo").rglob("*.py")}
+    assert "disqo._celery.outcomes" in graph["disqo._celery.worker"], "lazy imports count"
     TopologicalSorter(graph).prepare()  # raises a CycleError that names the modules
 
 
-def test_cancel_keeps_its_released_name() -> None:
-    assert celery_worker.cancel is celery_cancel.cancel
+@pytest.mark.parametrize("module, names", [
+    ("app", "App"),
+    ("celery", "Channel TLSTransport Transport progress raise_if_cancelled"),
+    ("client", "Client"),
+    ("errors", "AddError DisqoError NotEnoughCopies OutOfMemory QueueFull QueuePaused TaskDead TaskGone Unanswered "
+               "Unreachable WaitTimeout"),
+    ("kombu_plugin", "serializer"),
+    ("results", "Outcome"),
+    ("task", "Call Task"),
+    ("task_context", "RunningTask current_task"),
+    ("task_format", "Counts Message"),
+    ("task_handles", "BatchHandle Handle"),
+    ("testing", "Capture capture"),
+    ("worker", "Bury Fail Job Postpone Worker"),
+])
+def test_released_names_stay_in_their_modules(module: str, names: str) -> None:
+    assert set(names.split()) <= set(dir(import_module(f"disqo.{module}")))

@@ -12,7 +12,7 @@ import disqo
 
 def lose_reply(monkeypatch: pytest.MonkeyPatch, word: str) -> None:
     """Let a node execute the next command with this word, and break the connection before its reply."""
-    run = disqo.node.Node.run
+    run = disqo._connections.node.Node.run
     once = [word]
 
     def losing(node: Any, commands: Any, *args: Any) -> Any:
@@ -22,7 +22,7 @@ def lose_reply(monkeypatch: pytest.MonkeyPatch, word: str) -> None:
             raise disqo.Unanswered("the reply is lost") from ConnectionError()
         return replies
 
-    monkeypatch.setattr("disqo.node.Node.run", losing)
+    monkeypatch.setattr("disqo._connections.node.Node.run", losing)
 
 
 def test_replace_find_and_cancel_at_any_node(cluster: List[Broker]) -> None:
@@ -51,7 +51,7 @@ def test_dead_jobs_are_cancelled_and_results_stay(broker: Broker) -> None:
 def test_cancel_key_follows_a_replacement(broker: Broker, monkeypatch: pytest.MonkeyPatch) -> None:
     client = disqo.Client(broker.address)
     client.add("q", "old", unique="k")
-    find = disqo.keys.find
+    find = disqo._connections.keys.find
 
     def overtaken(*args: Any) -> List[str]:
         monkeypatch.undo()
@@ -59,7 +59,7 @@ def test_cancel_key_follows_a_replacement(broker: Broker, monkeypatch: pytest.Mo
         client.add("q", "new", unique="k", replace=True)
         return jobs
 
-    monkeypatch.setattr("disqo.keys.find", overtaken)
+    monkeypatch.setattr("disqo._connections.keys.find", overtaken)
     assert client.cancel_key("q", "k") and not job_ids(broker, "q")
 
 

@@ -15,8 +15,8 @@ from kombu import Connection, Consumer, Exchange, Producer, Queue
 from kombu.exceptions import OperationalError
 
 import disqo.celery
-from disqo.failures import pause
-from disqo.options import warn_once
+from disqo._kombu.options import warn_once
+from disqo._worker.failures import pause
 
 Connect = Callable[..., Any]
 
@@ -249,7 +249,7 @@ def test_only_replies_expire(broker: Broker, connect: Connect, options: Any, lea
 @pytest.fixture
 def long_pauses(monkeypatch: pytest.MonkeyPatch) -> None:
     """No pause ends before the test has seen it."""
-    monkeypatch.setattr("disqo.held.pause", lambda tries: 600 * pause(tries))
+    monkeypatch.setattr("disqo._kombu.held.pause", lambda tries: 600 * pause(tries))
 
 
 @pytest.mark.usefixtures("long_pauses")

@@ -76,7 +76,7 @@ def test_stuck_report_does_not_occupy_a_handler(broker: Broker, monkeypatch: pyt
     monkeypatch.setattr("disqo.worker._REPORT_TIME", 0.01)
     monkeypatch.setattr("disqo.worker._FETCH_TIME", 0.05)
     ran = []
-    run = disqo.node.Node.run
+    run = disqo._connections.node.Node.run
 
     def refusing(node: Any, commands: Any, *args: Any) -> Any:
         if commands[0][0] == "ACKJOB" and len(ran) < 2:
@@ -85,7 +85,7 @@ def test_stuck_report_does_not_occupy_a_handler(broker: Broker, monkeypatch: pyt
 
     with disqo.Client(broker.address) as client:
         client.add_many("q", "ab")
-        monkeypatch.setattr("disqo.node.Node.run", refusing)
+        monkeypatch.setattr("disqo._connections.node.Node.run", refusing)
         work(client, "q", ran.append, 2)
     assert broker.jobs() == 0
 

@@ -8,14 +8,14 @@ from kombu import Connection, Exchange, Queue
 
 import disqo
 import disqo.celery
-from disqo import celery_revoked
+from disqo._celery import revoked
 
 
 def test_the_search_for_revoked_tasks_goes_on(cluster: List[Broker]) -> None:
     with disqo.Client(cluster[0].address) as client:
         job = client.add("q", "x", delay=3600)
         cluster[2].stop()
-        assert [found["id"].decode() for found in celery_revoked._delayed(client, "q", threading.Event())] == [job]
+        assert [found["id"].decode() for found in revoked._delayed(client, "q", threading.Event())] == [job]
 
 
 def test_bindings_are_read_behind_a_load_balancer(cluster: List[Broker]) -> None:

@@ -8,7 +8,7 @@ from broker import Broker
 from test_failures import raising, work
 
 import disqo
-from disqo.reasons import with_trace
+from disqo._worker.reasons import with_trace
 
 KINDS = [ValueError, disqo.Bury, disqo.Fail]
 
@@ -52,7 +52,7 @@ def test_an_error_without_a_traceback_is_one_line() -> None:
 
 @pytest.mark.parametrize("kind", [ValueError, disqo.Bury])
 def test_an_old_node_gets_the_beginning(broker: Broker, monkeypatch: pytest.MonkeyPatch, kind: Type[Exception]) -> None:
-    run = disqo.node.Node.run
+    run = disqo._connections.node.Node.run
 
     def as_old_node(node: Any, commands: Any, *args: Any) -> Any:
         size = len(commands[0][-1]) if "REASON" in commands[0] else 0
@@ -60,6 +60,6 @@ def test_an_old_node_gets_the_beginning(broker: Broker, monkeypatch: pytest.Monk
             return [redis.ResponseError(f"REASON of {size} bytes exceeds 512")]
         return run(node, commands, *args)
 
-    monkeypatch.setattr("disqo.node.Node.run", as_old_node)
+    monkeypatch.setattr("disqo._connections.node.Node.run", as_old_node)
     reason = fail_once(broker, lambda _: descend(100, kind("no")))
     assert reason.startswith(f"{kind.__name__}: no\n") and len(reason.encode()) == 512

@@ -11,7 +11,7 @@ from test_failures import intercepted, work
 from test_worker import working
 
 import disqo
-from disqo.progress import Progress, encode
+from disqo._worker.progress import Progress, encode
 
 REASON = b"the handler exceeded its time limit of 0.2 s"
 
@@ -60,9 +60,9 @@ def test_a_lease_is_renewed_if_progress_is_refused(broker: Broker, monkeypatch: 
     client = disqo.Client(broker.address)
     client.add("q", "x", retry=77)
     job = disqo.worker.jobs_of(client.getjob(["q"], 1, 0, False, tries=True))[0]
-    lease = disqo.leases.Lease(job.delivery, print)
+    lease = disqo._worker.leases.Lease(job.delivery, print)
     lease.progress.latest = b"1%"
-    leases = disqo.leases.Leases(client)
+    leases = disqo._worker.leases.Leases(client)
     with intercepted(monkeypatch, {"PROGRESS": ["ERR wrong number of arguments for 'working' command"]}):
         assert leases._renew([lease], 30) == [77]
 

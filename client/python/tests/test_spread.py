@@ -14,9 +14,9 @@ from broker import Broker, join, until
 from test_worker import working
 
 import disqo
-from disqo.connection import Endpoint
-from disqo.node import Node
-from disqo.ranks import Ranks
+from disqo._connections.connection import Endpoint
+from disqo._connections.node import Node
+from disqo._connections.ranks import Ranks
 
 CLIENTS = 60
 
@@ -24,8 +24,8 @@ CLIENTS = 60
 @pytest.fixture(autouse=True)
 def patient(monkeypatch: pytest.MonkeyPatch) -> None:
     """Let clients ask for the nodes often, and wait for a probe even on a busy machine."""
-    monkeypatch.setattr("disqo.nodes._LIST_AGAIN", 0.05)
-    monkeypatch.setattr("disqo.nodes._PROBE_WAIT", 30)
+    monkeypatch.setattr("disqo._connections.nodes._LIST_AGAIN", 0.05)
+    monkeypatch.setattr("disqo._connections.nodes._PROBE_WAIT", 30)
 
 
 def id_of(node: Broker) -> bytes:
@@ -141,7 +141,7 @@ def test_forked_children_draw_their_own_nodes(cluster: List[Broker]) -> None:
 
 
 def test_addresses_out_of_reach_get_no_command(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr("disqo.nodes._PROBE_WAIT", 0)
+    monkeypatch.setattr("disqo._connections.nodes._PROBE_WAIT", 0)
     with ExitStack() as stack:
         silent = [stack.enter_context(socket.create_server(("127.0.0.1", 0), backlog=CLIENTS)) for _ in range(2)]
         nodes = [Broker(tmp_path / str(i), "nat", "--advertise-port", str(server.getsockname()[1]))

@@ -11,8 +11,8 @@ from broker import Broker, until
 from test_worker import working
 
 import disqo
-from disqo.failures import put_off
-from disqo.shift import Shift
+from disqo._worker.failures import put_off
+from disqo._worker.shift import Shift
 
 pytestmark = pytest.mark.usefixtures("quick_stop")
 
@@ -32,9 +32,9 @@ class Hang:
 
 @pytest.fixture
 def hang(monkeypatch: pytest.MonkeyPatch) -> Iterator[Hang]:
-    monkeypatch.setattr("disqo.roster._STUCK_TIME", 0.05)
+    monkeypatch.setattr("disqo._worker.roster._STUCK_TIME", 0.05)
     monkeypatch.setattr("disqo.worker._LAST_TIME", 0.05)
-    monkeypatch.setattr("disqo.leases._BEAT_PAUSE_MAX", 0.05)
+    monkeypatch.setattr("disqo._worker.leases._BEAT_PAUSE_MAX", 0.05)
     handler = Hang()
     yield handler
     handler.release.set()
@@ -50,7 +50,7 @@ def test_a_job_past_its_limit_takes_no_second_handler(
         broker: Broker, client: disqo.Client, hang: Hang, caplog: pytest.LogCaptureFixture,
         monkeypatch: pytest.MonkeyPatch) -> None:
     delays: List[int] = []
-    monkeypatch.setattr("disqo.endings.put_off", lambda *args: (delays.append(args[-1]), put_off(*args)))
+    monkeypatch.setattr("disqo._worker.endings.put_off", lambda *args: (delays.append(args[-1]), put_off(*args)))
     job = client.add("q", "hang", maxtries=2, keep=60)
     with working(client, "q", hang, handlers=2, time_limit=0.1) as worker:
         until(lambda: len(delays) >= 3, "the job has come and gone back")
@@ -112,7 +112,7 @@ def test_a_stuck_coroutine_that_blocks_the_loop_fails_the_probe(client: disqo.Cl
     async def handle(job: disqo.Job) -> None:
         hang(job)
 
-    monkeypatch.setattr("disqo.watch._BLOCKED_TIME", 0.05)
+    monkeypatch.setattr("disqo._worker.watch._BLOCKED_TIME", 0.05)
     client.add("q", "hang", maxtries=1)
     with working(client, "q", handle, handlers=5, time_limit=0.5) as worker:
         until(lambda: "blocks the event loop" in worker._watch.status().error, "the worker is unhealthy")
@@ -173,7 +173,7 @@ def test_a_refusal_ends_only_one_run(broker: Broker, client: disqo.Client) -> No
 
 def test_only_a_later_sigint_ends_the_wait(monkeypatch: pytest.MonkeyPatch) -> None:
     now = [100.0]
-    monkeypatch.setattr("disqo.shift.time", type("Clock", (), {"monotonic": lambda: now[0]}))
+    monkeypatch.setattr("disqo._worker.shift.time", type("Clock", (), {"monotonic": lambda: now[0]}))
     shift = Shift(30)
     shift.on_signal(signal.SIGINT)
     shift.on_signal(signal.SIGINT)  # forwarded by a wrapper

@@ -42,7 +42,7 @@ def test_a_process_with_a_stuck_task_finishes_the_others_and_is_replaced(broker:
 
 
 def test_old_processes_are_bounded(broker: Broker, tmp_path: Path) -> None:
-    with command(broker, tmp_path, "--processes 1", patch="disqo.supervisor._CROWDED_TIME = 0") as worker:
+    with command(broker, tmp_path, "--processes 1", patch="disqo._command.supervisor._CROWDED_TIME = 0") as worker:
         for n in 1, 2:
             worker.add("wait", file="go")
             worker.says("note: waits", n)
@@ -111,7 +111,7 @@ def test_a_task_is_not_dead_for_the_crashes_of_others(broker: Broker, tmp_path: 
 
 
 def test_a_blocked_event_loop_costs_other_tasks_nothing(broker: Broker, tmp_path: Path) -> None:
-    with command(broker, tmp_path, "--processes 1 --stop-time 0", "disqo.watch._BLOCKED_TIME = 0.6") as worker:
+    with command(broker, tmp_path, "--processes 1 --stop-time 0", "disqo._worker.watch._BLOCKED_TIME = 0.6") as worker:
         plain = worker.add("wait", file="go")
         coroutine = worker.add("wait_async", "MAXTRIES", 1, file="go")
         worker.says("note: waits", 2)
@@ -124,7 +124,8 @@ def test_a_blocked_event_loop_costs_other_tasks_nothing(broker: Broker, tmp_path
 
 
 def test_a_silent_process_without_a_time_limit_is_replaced_but_not_killed(broker: Broker, tmp_path: Path) -> None:
-    with command(broker, tmp_path, "--processes 1 --handlers 1", patch="disqo.supervisor._SILENT_TIME = 1") as worker:
+    patch = "disqo._command.supervisor._SILENT_TIME = 1"
+    with command(broker, tmp_path, "--processes 1 --handlers 1", patch=patch) as worker:
         job = worker.add("wait", file="go")
         [old] = worker.pids("waits")
         os.kill(old, signal.SIGSTOP)
@@ -137,7 +138,7 @@ def test_a_silent_process_without_a_time_limit_is_replaced_but_not_killed(broker
 
 def test_the_limit_of_a_task_that_has_ended_kills_no_other(broker: Broker, tmp_path: Path) -> None:
     code = "app.task(name='quick', timeout=1)(lambda: None)"
-    patch = "disqo.supervisor._GIL_TIME = 1; disqo.supervisor._SILENT_TIME = 2.5"
+    patch = "disqo._command.supervisor._GIL_TIME = 1; disqo._command.supervisor._SILENT_TIME = 2.5"
     for task in "quick", "hold_gil":
         broker.run("ADDJOB", "default", '{"task": "%s"}' % task, 0)
     with command(broker, tmp_path, "--processes 1 --handlers 1", code, patch) as worker:
@@ -146,7 +147,8 @@ def test_the_limit_of_a_task_that_has_ended_kills_no_other(broker: Broker, tmp_p
 
 
 def test_a_process_whose_task_holds_the_gil_past_its_limit_is_killed(broker: Broker, tmp_path: Path) -> None:
-    with command(broker, tmp_path, "--processes 1 --time-limit 1", patch="disqo.supervisor._GIL_TIME = 0.5") as worker:
+    patch = "disqo._command.supervisor._GIL_TIME = 0.5"
+    with command(broker, tmp_path, "--processes 1 --time-limit 1", patch=patch) as worker:
         job = worker.add("hold_gil")
         worker.says("does not respond, and a task is past its time limit; at its last report it ran: hold_gil")
         broker.run("DELJOB", job)
@@ -164,7 +166,8 @@ def test_no_process_outlives_the_supervisor(broker: Broker, tmp_path: Path) -> N
 
 
 def test_a_stop_kills_a_process_that_does_not_respond(broker: Broker, tmp_path: Path) -> None:
-    with command(broker, tmp_path, "--processes 1 --stop-time 0", patch="disqo.supervisor._KILL_TIME = 0.2") as worker:
+    patch = "disqo._command.supervisor._KILL_TIME = 0.2"
+    with command(broker, tmp_path, "--processes 1 --stop-time 0", patch=patch) as worker:
         job = worker.add("hold_gil", "RETRY", 600)
         worker.pids("holds")
         worker.process.terminate()
@@ -174,7 +177,7 @@ def test_a_stop_kills_a_process_that_does_not_respond(broker: Broker, tmp_path: 
 
 
 def test_a_replacement_that_cannot_start_is_tried_five_times(broker: Broker, tmp_path: Path) -> None:
-    with command(broker, tmp_path, "--processes 1", patch="disqo.supervisor._FIRST_PAUSE = 0.01") as worker:
+    with command(broker, tmp_path, "--processes 1", patch="disqo._command.supervisor._FIRST_PAUSE = 0.01") as worker:
         pid = worker.result(worker.add("pid"))
         (tmp_path / "shop.py").write_text("import half_deployed")
         os.kill(pid, 9)

@@ -225,13 +225,13 @@ def test_task_waits_for_a_deploy(broker: Broker, name: str, why: str) -> None:
 def test_unknown_task_waits_as_long_as_it_is_overdue(
         broker: Broker, monkeypatch: pytest.MonkeyPatch, age: int, state: bytes, wait: int) -> None:
     job = broker.run("ADDJOB", "q", "no JSON", 0, "MAXTRIES", 1, "RETRY", 5).decode()
-    show = disqo.failures.show
+    show = disqo._worker.failures.show
 
     def show_older(*args: Any) -> Any:
         shown = show(*args)
         return shown and {**shown, "ctime": (shown["delivered-at"] / 1e3 - age - 0.5) * 1e9}
 
-    monkeypatch.setattr("disqo.failures.show", show_older)
+    monkeypatch.setattr("disqo._worker.failures.show", show_older)
     with serving(app_at(broker), "q"):
         assert "not JSON" in until(lambda: reason(broker, job), "the job goes back")
     shown = broker.show(job)

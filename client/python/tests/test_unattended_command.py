@@ -9,8 +9,8 @@ import pytest
 from broker import Broker, until
 from workers import command
 
-from disqo.metrics import Tally, render
-from disqo.watch import Status
+from disqo._command.metrics import Tally, render
+from disqo._worker.watch import Status
 
 
 def test_the_probe_fails_for_stuck_handlers_but_not_for_the_broker(broker: Broker, tmp_path: Path) -> None:

@@ -160,7 +160,7 @@ def test_no_node() -> None:
 
 def test_node_joins_later(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     """The client goes on when the last of the old nodes is gone."""
-    monkeypatch.setattr("disqo.nodes._LIST_AGAIN", 0.0)
+    monkeypatch.setattr("disqo._connections.nodes._LIST_AGAIN", 0.0)
     old, later = (Broker(tmp_path / name, "joins-later") for name in ("old", "later"))
     try:
         with disqo.Client(old.start().address) as client:
@@ -176,7 +176,7 @@ def test_node_joins_later(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> No
 
 def test_node_is_forgotten(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     """The client does not use that node any more, but one that the user gave."""
-    monkeypatch.setattr("disqo.nodes._LIST_AGAIN", 0.0)
+    monkeypatch.setattr("disqo._connections.nodes._LIST_AGAIN", 0.0)
     first, forgotten, given = (Broker(tmp_path / name, "forgotten") for name in "abc")
     try:
         join(first.start(), forgotten.start())

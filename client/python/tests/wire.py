@@ -5,8 +5,8 @@ from typing import Any, Callable, List, Optional
 import pytest
 import redis
 
-from disqo.connection import _Greeting
-from disqo.node import Node
+from disqo._connections.connection import _Greeting
+from disqo._connections.node import Node
 
 Write = List[List[str]]  # commands, each with its words
 

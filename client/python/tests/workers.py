@@ -18,7 +18,7 @@ import disqo
 APP = """
 import asyncio, concurrent.futures, ctypes, os, re, subprocess, threading, time, disqo
 app = disqo.App(disqo.Client({address!r}))
-disqo.roster._STUCK_TIME = 0.1
+disqo._worker.roster._STUCK_TIME = 0.1
 disqo.worker._FETCH_TIME = disqo.worker._LAST_TIME = 0.1
 leaked = []
 

@@ -1,0 +1,100 @@
+"""The state of a batch, which is the arguments of its job. See docs/reference/tasks.md."""
+
+import math
+from dataclasses import dataclass, field
+from typing import Any, Dict, Iterable, List, Optional, Tuple
+
+from ..errors import UnreadableTask
+from ..task_format import Counts, write_body
+from .options import KEY_OPTIONS, Options
+from .values import Mismatch, codec_for
+
+BATCH_TASK = "disqo.batch"
+TASKS_MAX = 10_000
+PART_MAX = 500  # bodies
+KEEP_TIME = 86400  # seconds for which the broker keeps a finished batch, and at least each of its tasks
+
+_JOB_OPTIONS = ("delay", "at", "retry", "ttl", "keep", "priority", "maxtries", "backoff", "group")
+
+
+@dataclass
+class Part:
+    """Consecutive tasks with the same queue and options. first is the number of the first one in its batch."""
+
+    queue: str
+    options: Optional[Dict[str, Any]] = None
+    first: int = 0
+    bodies: List[str] = field(default_factory=list)
+
+    def job_options(self) -> Options:
+        """Return the options that this version knows."""
+        return {name: value for name, value in (self.options or {}).items() if name in _JOB_OPTIONS}
+
+
+@dataclass
+class State:
+    """The fields are in the order of the body, in which the dashboard reads the counts."""
+
+    total: int
+    done: int = 0
+    dead: int = 0
+    unknown: int = 0
+    changed: int = 0
+    then: Optional[Part] = None
+    parts: List[Part] = field(default_factory=list)
+    waiting: List[str] = field(default_factory=list)
+
+    def counts(self) -> Counts:
+        """Return the counts so far."""
+        return Counts(self.total, self.done, self.dead, self.unknown)
+
+    def remaining(self) -> int:
+        """Return how many tasks are not counted yet."""
+        return len(self.waiting) + sum(len(part.bodies) for part in self.parts)
+
+    def count(self, outcomes: Dict[str, str]) -> None:
+        """Count the waiting tasks that have these replies of WAITJOB, by their ids.
+
+        The tasks that they have overtaken go to the end, so that slow ones do not hide those behind them.
+        """
+        ended = [i for i, job in enumerate(self.waiting) if job in outcomes]
+        if not ended:
+            return
+        statuses = [outcomes[self.waiting[i]] for i in ended]
+        self.done += statuses.count("done")
+        self.dead += statuses.count("dead")
+        self.unknown += len(statuses) - statuses.count("done") - statuses.count("dead")
+        overtaken = [job for job in self.waiting[:ended[-1]] if job not in outcomes]
+        self.waiting = self.waiting[ended[-1] + 1:] + overtaken
+
+
+_STATE = codec_for(State)
+
+
+def parts_of(tasks: Iterable[Tuple[str, Options, bytes]]) -> List[Part]:
+    """Return the parts for tasks, each of which is a queue, options and a body."""
+    parts: List[Part] = []
+    for number, (queue, given, body) in enumerate(tasks):
+        options = {name: math.ceil(value) if name == "at" else value
+                   for name, value in given.items() if name not in KEY_OPTIONS and value != ""}
+        fits = parts and len(parts[-1].bodies) < PART_MAX and (parts[-1].queue, parts[-1].options) == (queue, options)
+        if not fits:
+            parts.append(Part(queue, options, number))
+        parts[-1].bodies.append(body.decode())
+    return parts
+
+
+def write_state(state: State, headers: Dict[str, str]) -> bytes:
+    """Return the body of a batch's job."""
+    return write_body(BATCH_TASK, _STATE.encode(state), headers)
+
+
+def read_state(args: Dict[str, Any]) -> State:
+    """Return the state in a batch's arguments, or raise UnreadableTask. Go writes an empty list as null."""
+    try:
+        state: State = _STATE.decode({name: value for name, value in args.items() if value is not None})
+    except (Mismatch, RecursionError) as e:
+        raise UnreadableTask(f"cannot read the arguments of {BATCH_TASK}: {e}") from None
+    if state.then and len(state.then.bodies) != 1:
+        raise UnreadableTask(f"cannot read the arguments of {BATCH_TASK}: then must have one body")
+    return state

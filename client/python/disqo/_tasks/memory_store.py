@@ -1,0 +1,253 @@
+"""Imitates a broker in memory, with a clock that jumps to the next task."""
+
+import asyncio
+import contextvars
+import heapq
+import inspect
+import itertools
+import threading
+from concurrent.futures import ThreadPoolExecutor
+from dataclasses import dataclass, field
+from typing import Any, Dict, List, Optional, Set, Tuple, Union
+
+from .._connections.keys import key_options
+from .._worker.progress import encode
+from .._worker.reasons import describe
+from ..errors import DisqoError, InvalidValue, UnreadableTask
+from ..results import Outcome, result_option
+from ..task_format import COUNTS, Counts, read_body, to_json, with_counts
+from ..worker import Job, Postpone
+from .batch_state import BATCH_TASK, Part, read_state
+from .options import Options, for_now
+from .registry import Registry
+
+_RUNS_MAX = 25_000  # in one call. The largest batch fits twice.
+_GONE = Outcome("gone")
+
+
+@dataclass(eq=False)
+class Entry:
+    """A job in memory."""
+
+    id: str
+    queue: str
+    body: bytes
+    created: float
+    reserved_until: float  # for its key, even if it has ended
+    outcome: Optional[Outcome] = None
+    delivery: Optional[Job] = None  # while it runs
+    progress: Optional[str] = None
+    batch: Optional["_Batch"] = None  # of which it is a task
+
+    def is_unfinished(self) -> bool:
+        return self.outcome is None or self.outcome.status == "dead"
+
+
+@dataclass
+class _Batch:
+    entry: Entry
+    then: Optional[Part]
+    tasks: List[Entry] = field(default_factory=list)
+    statuses: Dict[str, str] = field(default_factory=dict)  # of the tasks that have ended, by their ids
+
+    def counts(self) -> Counts:
+        statuses = list(self.statuses.values())
+        return Counts(len(self.tasks), statuses.count("done"), statuses.count("dead"), statuses.count("gone"))
+
+
+class _Delivery(Job):
+    entry: Entry
+
+    def progress(self, text: Union[str, bytes]) -> None:
+        self.entry.progress = encode(text).decode()
+
+    def is_last_try(self) -> bool:
+        return True  # nothing is retried here
+
+
+def _complete(value: Any, _: object) -> Any:
+    """Run a coroutine in a new event loop. That needs its own thread if the test itself is a coroutine."""
+    async def wait() -> Any:
+        return await value
+
+    if not inspect.isawaitable(value):
+        return value
+    context = contextvars.copy_context()
+    with ThreadPoolExecutor(1) as thread:
+        return thread.submit(lambda: context.run(asyncio.run, wait())).result()
+
+
+class MemoryStore:
+    """A Store that runs its tasks when it is told to. Any thread may add tasks, but only one runs them."""
+
+    def __init__(self, registry: Registry) -> None:
+        self.entries: Dict[str, Entry] = {}
+        self._registry = registry
+        self._lock = threading.RLock()
+        self._now = 0.0
+        self._order = itertools.count()
+        self._due: List[Tuple[float, int, Entry]] = []  # a heap
+        self._keys: Dict[Tuple[str, str], Entry] = {}
+        self._batches: Dict[str, _Batch] = {}
+        self._schedules: Set[str] = set()
+
+    def add(self, queue: str, body: bytes, options: Options) -> str:
+        key = options.get("unique") or None
+        replace = options.get("replace", False)
+        key_options(key, options.get("unique_for"), replace, options.get("max_delay"))  # refuses what a client does
+        with self._lock:
+            old = self._keys.get((queue, key or ""))
+            is_taken = old is not None and (old.is_unfinished() or self._now < old.reserved_until)
+            if old and is_taken and not replace:
+                return old.id
+            entry = self._new(queue, body, options)
+            due = self._now + for_now(options).get("delay", 0)
+            if old and old.is_unfinished() and not old.delivery:
+                entry.created = self._now if old.outcome else old.created
+                self._end(old, _GONE)
+            if "max_delay" in options:
+                due = min(due, entry.created + options["max_delay"])
+            if key:
+                self._keys[queue, key] = entry
+            if read_body(body).task == BATCH_TASK:
+                self._start_batch(entry, due)
+            else:
+                self._queue(entry, due)
+            return entry.id
+
+    def _new(self, queue: str, body: bytes, options: Options) -> Entry:
+        entry = Entry(f"test-{len(self.entries) + 1}", queue, body, self._now, self._now + options.get("unique_for", 0))
+        self.entries[entry.id] = entry
+        return entry
+
+    def _queue(self, entry: Entry, due: float) -> None:
+        with self._lock:
+            heapq.heappush(self._due, (due, next(self._order), entry))
+
+    def _start_batch(self, entry: Entry, due: float) -> None:
+        state = read_state(read_body(entry.body).args)
+        batch = self._batches[entry.id] = _Batch(entry, state.then)
+        for part in state.parts:
+            options = for_now(part.job_options())
+            start = max(due, self._now + options["delay"]) if "at" in part.job_options() else (
+                due + options.get("delay", 0))
+            for body in part.bodies:
+                task = self._new(part.queue, body.encode(), {})
+                task.batch = batch
+                batch.tasks.append(task)
+                self._queue(task, start)
+        if not batch.tasks:
+            self._queue(entry, due)
+
+    def _end(self, entry: Entry, outcome: Outcome) -> None:
+        with self._lock:
+            entry.outcome = outcome
+            batch = entry.batch
+            if batch and entry.id not in batch.statuses:
+                batch.statuses[entry.id] = outcome.status
+                if len(batch.statuses) == len(batch.tasks):
+                    self._queue(batch.entry, self._now)
+
+    def run(self, until: Optional[Entry] = None) -> None:
+        """Run tasks until none is left, or until one has ended. The error of that one is only in its outcome."""
+        for _ in range(_RUNS_MAX):
+            entry = None if until and until.outcome else self._next()
+            if entry is None:
+                return
+            try:
+                self._run(entry)
+            except Exception:
+                if entry is not until:
+                    raise
+        raise DisqoError(f"tasks have run {_RUNS_MAX:,} times: one may enqueue or postpone itself without end")
+
+    def _next(self) -> Optional[Entry]:
+        with self._lock:
+            while self._due:
+                due, _, entry = heapq.heappop(self._due)
+                if entry.outcome is None:
+                    self._now = max(self._now, due)
+                    return entry
+        return None
+
+    def _run(self, entry: Entry) -> None:
+        if entry.id in self._batches:
+            self._finish_batch(self._batches[entry.id])
+            return
+        job = entry.delivery = _Delivery(entry.id, entry.queue, entry.body, tries=0, token=0)
+        job.entry = entry
+        try:
+            self._registry.run(job, read_body(entry.body), _complete)
+        except Postpone as e:
+            self._queue(entry, self._now + max(0, e.seconds))
+        except Exception as e:
+            is_cancelled = entry.outcome is not None
+            self._end(entry, entry.outcome or Outcome("dead", reason=describe(e)))
+            if not is_cancelled and not isinstance(e, UnreadableTask):
+                self._registry.call_on_dead(job, read_body(entry.body), e, lambda hook: _complete(hook(), job))
+            raise
+        else:
+            option: List[Any] = result_option(entry.id, job._result)
+            self._end(entry, entry.outcome or Outcome("done", option[1] if option else None))
+        finally:
+            entry.delivery = None
+
+    def _finish_batch(self, batch: _Batch) -> None:
+        if batch.then:
+            body = with_counts(batch.then.bodies[0], batch.counts())
+            self.add(batch.then.queue, body.encode(), batch.then.job_options())
+        self._end(batch.entry, Outcome("done", to_json(COUNTS.encode(batch.counts()))))
+
+    def find(self, queue: str, key: str) -> Optional[str]:
+        if not key:
+            raise InvalidValue(f"a key is a text of at least one byte, not {key!r}")
+        entry = self._keys.get((queue, key))
+        return entry.id if entry and entry.is_unfinished() else None
+
+    def cancel(self, job: str) -> bool:
+        entry = self.entries.get(job)
+        if not entry or not entry.is_unfinished():
+            return False
+        entry.reserved_until = 0
+        if entry.delivery:
+            entry.delivery.cancelled.set()
+        self._end(entry, _GONE)
+        return True
+
+    def cancel_key(self, queue: str, key: str) -> bool:
+        return self.cancel(self.find(queue, key) or "")
+
+    def wait(self, job: str, timeout: Optional[float]) -> Outcome:
+        entry = self.entries.get(job)
+        if entry is None:
+            return _GONE
+        self.run(until=entry)
+        if entry.outcome is None:
+            raise DisqoError(f"job {job} cannot end, because it waits for the task that waits for it")
+        return entry.outcome
+
+    def progress(self, job: str) -> Optional[str]:
+        return self.entries[job].progress if job in self.entries else None
+
+    def keeps(self, queue: str) -> bool:
+        return False
+
+    def schedule(self, name: str, when: str, queue: str, body: bytes, options: Options) -> None:
+        self._schedules.add(name)
+
+    def unschedule(self, name: str) -> bool:
+        existed = name in self._schedules
+        self._schedules.discard(name)
+        return existed
+
+    def batch_counts(self, job: str) -> Optional[Counts]:
+        batch = self._batches.get(job)
+        return batch.counts() if batch and batch.entry.outcome is None else None
+
+    def cancel_batch(self, job: str) -> bool:
+        if job not in self._batches or not self.cancel(job):
+            return False
+        for task in self._batches[job].tasks:
+            if task.outcome is None:
+                self.cancel(task.id)
+        return True

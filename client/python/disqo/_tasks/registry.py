@@ -1,0 +1,89 @@
+"""The functions and middleware of an app, and how a task passes through them."""
+
+import functools
+from typing import Any, Callable, ContextManager, Dict, List, Sequence, TypeVar
+
+from .._worker.job_log import with_task
+from ..errors import UnreadableTask
+from ..job import Job
+from ..results import drop_result
+from ..task_context import RunningTask, running
+from ..task_format import Body, Message, write_body
+from .function import Function
+from .store import Store
+
+T = TypeVar("T")
+Middleware = Callable[[Message], ContextManager[object]]
+
+
+def _around(middleware: Sequence[Middleware], message: Message, work: Callable[[], T]) -> T:
+    """Do work inside middleware, the first outermost. It cannot hide an error: unfinished work would count as done."""
+    if not middleware:
+        return work()
+    with middleware[0](message):
+        try:
+            return _around(middleware[1:], message, work)
+        except BaseException as e:
+            hidden = e
+            raise
+    raise hidden
+
+
+class Registry:
+    """What an App shares with its tasks and workers."""
+
+    def __init__(self, store: Store, outbox: str) -> None:
+        self.store = store
+        self.outbox = outbox  # the name of the table
+        self.functions: Dict[str, Function] = {}
+        self.on_enqueue: List[Middleware] = []
+        self.on_run: List[Middleware] = []
+        self.on_dead: List[Callable[[Message, BaseException], object]] = []
+        self.on_start: List[Callable[[], object]] = []
+        self.on_stop: List[Callable[[], object]] = []
+
+    def send(self, name: str, values: Dict[str, Any], args: Dict[str, Any], add: Callable[[bytes], T]) -> T:
+        """Call add with a task's body, inside the middleware. values and args are what Function.bind returns."""
+        if not self.on_enqueue:
+            return add(write_body(name, args, {}))
+        message = Message(name, dict(values), {})
+        return _around(self.on_enqueue, message, lambda: add(write_body(name, args, message.headers)))
+
+    def run(self, job: Job, body: Body, complete: Callable[[Any, object], object]) -> None:
+        """Call a task's function inside the middleware, and set the job's result.
+
+        complete waits for a coroutine, which gets this thread's context variables. So middleware never blocks the
+        event loop. The error is UnreadableTask if the function was not called because of its name or arguments.
+        """
+        function = self.functions.get(body.task)
+        if function is None:
+            raise UnreadableTask(f"unknown task {body.task}")
+        values = function.read_args(body.args)
+        call = functools.partial(function.call, values)
+        token = running.set(RunningTask(job, body.headers, body.counts))
+        try:
+            message = Message(body.task, dict(values), body.headers)
+            value = _around(self.on_run, message, lambda: complete(call(), job.cancelled))
+        finally:
+            running.reset(token)
+        try:
+            result = function.write_result(value)
+        except Exception as e:  # the work is done, so it must not run again
+            drop_result(with_task(job.id, body.task), e)
+        else:
+            if result is not None:
+                job.set_result(result)
+
+    def call_on_dead(self, job: Job, body: Body, error: BaseException,
+                     call: Callable[[Callable[[], object]], object]) -> None:
+        """Pass each hook for a dead task to call. Inside it, current_task() is that task."""
+        function = self.functions.get(body.task)
+        if function is None or not self.on_dead:
+            return
+        token = running.set(RunningTask(job, body.headers, body.counts))
+        try:
+            message = Message(body.task, function.read_args(body.args), body.headers)
+            for hook in self.on_dead:
+                call(functools.partial(hook, message, error))
+        finally:
+            running.reset(token)

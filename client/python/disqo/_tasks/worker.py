@@ -1,0 +1,100 @@
+"""The worker of an app."""
+
+import concurrent.futures
+import contextlib
+import functools
+import os
+import time
+from typing import Any, Callable, Optional, Sequence, Union
+
+from .._command.culprits import Culprits
+from .._worker.failures import show
+from .._worker.job_log import log
+from ..client import Client
+from ..errors import UnreadableTask
+from ..task_format import Body, read_body
+from ..verdicts import Bury
+from ..worker import Job, Worker
+from .batch_state import BATCH_TASK
+from .batch_steps import Delivery
+from .registry import Registry
+
+
+class TaskWorker(Worker):
+    """Runs tasks and batches, each task with its own time limit, between the app's hooks."""
+
+    def __init__(self, client: Client, queues: Union[str, Sequence[str]], registry: Registry, **options: Any) -> None:
+        super().__init__(client, queues, self._run_task, **options)
+        self._registry = registry
+        self._culprits: Optional[Culprits] = None  # of its supervisor
+        self._endings.runs_tasks = True
+
+    def _serve(self) -> None:
+        self._endings.finds_deaths |= bool(self._registry.on_dead)
+        for hook in self._registry.on_start:
+            error = self._runner.call(hook)
+            if error is not None:
+                raise error
+        try:
+            super()._serve()
+        finally:
+            if self._shift.pid == os.getpid():  # under gevent, a fork copies this thread
+                for hook in reversed(self._registry.on_stop):
+                    self._call_hook("on_stop", functools.partial(self._call_on_stop, hook))
+
+    def _call_on_stop(self, hook: Callable[[], object]) -> None:
+        """Wait only a limited time for a coroutine: a stuck task may block the event loop."""
+        work = hook()
+        try:
+            self._runner.complete(work, None, max(0, self._shift.exit_by() - time.monotonic()))
+        except concurrent.futures.TimeoutError as e:
+            raise TimeoutError(str(e) or "it has not ended in time") from e
+
+    def _identify(self, job: Job) -> None:
+        try:
+            body = job._read_body = read_body(job.body)
+        except UnreadableTask:
+            return  # the handler raises it again
+        job._task = body.task
+
+    def _run_task(self, job: Job) -> None:
+        if job._crashes and self._culprits:
+            self._run_suspect(job, self._culprits)
+        else:
+            self._call_task(job)
+
+    def _run_suspect(self, job: Job, culprits: Culprits) -> None:
+        """The broker counts no try for a crash, so it would deliver a task that always crashes until that expires."""
+        shown = show(self._client, job.delivery) if culprits.has(job.id) else None
+        if shown and 0 < shown["max-tries"] <= job.tries + job._crashes:
+            raise Bury(f"the task has crashed its process {job._crashes} times")
+        log.warning("%s runs again after it has lost its process or connection (crashes: %d)", job._subject,
+                    job._crashes)
+        is_alone = len(self._roster.running()) == 1
+        with culprits.noting(job.id) if is_alone else contextlib.nullcontext():
+            self._call_task(job)
+
+    def _call_task(self, job: Job) -> None:
+        body = _body_of(job)
+        if body.task == BATCH_TASK:
+            Delivery(self._client, job, body).run()
+        else:
+            self._registry.run(job, body, self._runner.complete)
+
+    def _label_of(self, job: Job) -> str:
+        """Return a job's task for metrics, or "" for an unknown one: its name could be anything."""
+        return job._task if job._task and (job._task in self._registry.functions or job._task == BATCH_TASK) else ""
+
+    def _time_limit_of(self, job: Job) -> Optional[float]:
+        function = self._registry.functions.get(job._task or "")
+        return (function.timeout or self._time_limit) if function else None
+
+    def _call_on_dead(self, job: Job, error: BaseException) -> None:
+        super()._call_on_dead(job, error)
+        name = f"{job._subject}: on_dead"
+        call = functools.partial(self._call_hook, name)
+        call(lambda: self._registry.call_on_dead(job, _body_of(job), error, call))
+
+
+def _body_of(job: Job) -> Body:
+    return job._read_body if isinstance(job._read_body, Body) else read_body(job.body)

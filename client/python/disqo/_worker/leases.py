@@ -1,0 +1,304 @@
+"""Keeps jobs from other workers while they run."""
+
+import math
+import os
+import threading
+import time
+from typing import Callable, Dict, List, Optional, Sequence, Set, Union
+
+from .._connections.compat import too_old, warn_of_old_node
+from .._connections.node import ANSWER_TIME, KEEPALIVE_TIME, Command
+from .._connections.pauses import pauses
+from ..client import Client
+from ..errors import Action, action, code, temporary
+from ..results import drop_result
+from .job_log import log, task_prefix
+from .progress import Progress
+from .reasons import with_short_reason
+
+_FIRST_BEAT = 0.3  # seconds; RETRY is at least one
+_SHORTEST = 1.0
+_USUAL = 300.0  # what the broker gives if the producer says nothing
+_BEAT_PARTS = 3
+_AGAIN = 0.2  # after an error
+_BEAT_TIME_MIN = 0.5  # the shortest wait for a reply to WORKING
+_BEAT_PAUSE_MAX = min(5.0, KEEPALIVE_TIME)  # so long it may take a handler to learn that its job is cancelled
+_REFUSAL_TIME = 60.0  # seconds for which PROGRESS is left out after a node has refused it
+_IDLE_TIME = 2.0  # seconds without a job after which the thread ends, so that it keeps no dropped client alive
+_REPORT_PAUSE_MAX = 1.0  # after an outage, a report should arrive before the job is delivered again
+
+Fallback = Callable[[Exception], Command]
+"""Gets the broker's refusal, and returns another command that ends the delivery, without the job's id."""
+
+
+def repeats(job: str) -> bool:
+    """Whether a job comes again if nobody acknowledges it: its id ends in an odd digit."""
+    return job.partition(":")[0][-1] in "13579bdf"
+
+
+class Lease:
+    """The time during which no other worker gets a job."""
+
+    def __init__(self, job: str, lost: Callable[[], None]) -> None:
+        now = time.monotonic()
+        self.job = job
+        self.lost = lost
+        self.until = now + _USUAL  # RETRY is not known until WORKING has answered
+        self.sure_until = now + _SHORTEST
+        self.next = now + _FIRST_BEAT
+        self.last = False  # the broker does not prolong it any more
+        self.told = False  # lost was called
+        self.progress = Progress()
+
+    def due(self) -> float:
+        """Return the time.monotonic() of the next WORKING."""
+        return self.next if self.last else min(self.next, self.progress.due())
+
+    def update(self, asked: float, reply: object) -> bool:
+        """Note the reply to WORKING, None for no reply. Return False if the job cannot be kept.
+
+        If the lease runs out while no node answers, WORKING is still repeated: the job may not have
+        gone to another worker when a node is back.
+        """
+        now = time.monotonic()
+        if isinstance(reply, int) and reply > 0:
+            self.until = self.sure_until = asked + reply
+            self.next = asked + min(reply / _BEAT_PARTS, _BEAT_PAUSE_MAX)
+        elif reply == 0 or code(reply) == "NOJOB":
+            return False
+        elif code(reply) == "TOOLATE":  # from a node of version 0.2
+            self.next, self.last = self.until, True
+        elif self.last:
+            return False
+        else:
+            self.next = now + _AGAIN
+        return True
+
+
+class Leases:
+    """Sends WORKING for all jobs of a worker, from one thread.
+
+    WORKING answers how long the lease is. So the first one comes soon, and the next ones after a
+    third of that time, but within five seconds, and sooner if a handler has new progress.
+    """
+
+    def __init__(self, client: Client) -> None:
+        self._client = client
+        self._inherited: Set[str] = set()  # the jobs of the parent process
+        self._progress_at = 0.0  # time.monotonic() from which PROGRESS is sent again
+        self._reset()
+
+    def _reset(self) -> None:
+        self._pid = os.getpid()
+        self._last_attempt = threading.Event()
+        self._changed = threading.Condition()
+        self._leases: Dict[str, Lease] = {}
+        self._beating: Set[str] = set()
+        self._wakes = math.inf  # when the thread looks at the leases again
+        self._closed = False
+        self._thread: Optional[threading.Thread] = None
+
+    def _notice_fork(self) -> None:
+        """In a child process, leave the jobs, the lock and the thread to the parent."""
+        if self._pid != os.getpid():
+            self._inherited.update(self._leases)
+            self._reset()
+
+    def keep(self, job: str, lost: Callable[[], None]) -> None:
+        """Keep a job that was just delivered. lost is called if another worker may get it."""
+        self._notice_fork()
+        with self._changed:
+            lease = self._leases[job] = Lease(job, lost)
+            if self._thread is None:
+                self._thread = threading.Thread(target=self._run, name="disqo-leases", daemon=True)
+                self._thread.start()
+            if lease.next < self._wakes:
+                self._changed.notify_all()
+
+    def set_progress(self, job: str, text: bytes) -> None:
+        """Send a text with the next renewals of a job, if it is still kept. This never waits for a node."""
+        self._notice_fork()
+        with self._changed:
+            lease = self._leases.get(job)
+            if lease:
+                lease.progress.latest = text
+                if lease.due() < self._wakes:
+                    self._changed.notify_all()
+
+    def end(self, job: str) -> float:
+        """Stop keeping a job, and return the time.monotonic() when its lease is over.
+
+        It waits for a WORKING that is on its way: after a NACK it would hold the job back.
+        """
+        self._notice_fork()
+        with self._changed:
+            lease = self._leases.pop(job, None)
+            while job in self._beating:
+                self._changed.wait()
+            return lease.until if lease else time.monotonic()
+
+    def end_own(self, job: str) -> bool:
+        """Stop keeping a job as end() does. Return False if the parent of this process must report it."""
+        self.end(job)
+        return job not in self._inherited
+
+    def finish(self, job: str, *command: Union[str, bytes, int], otherwise: Optional[Fallback] = None,
+               fenced: bool = False) -> bool:
+        """Send how a job ended to one node after another until one answers. Return whether that changed the job.
+
+        A success goes without the token, so that it counts even if it is late. It is repeated until stop_repeating(),
+        and so is a retry with a new body. Other reports are repeated until the lease ends.
+
+        A result or a failure that no node takes is left out, so that the job does not run again because of it.
+        otherwise is called if the broker refuses the command, or has no memory for it.
+        With fenced, a success keeps the token too, so that it cannot end a later delivery.
+        """
+        until = self.end(job)
+        if job in self._inherited:
+            return False
+        success = command[0] == "ACKJOB" and command[1:2] != ("FAILED",)
+        if success or "BODY" in command:
+            until = math.inf
+        try:
+            return self._tell(job, job.partition(":")[0] if success and not fenced else job, until, command, otherwise)
+        finally:
+            self._client.release(job)
+
+    def _tell(self, job: str, target: str, until: float, command: Command, otherwise: Optional[Fallback]) -> bool:
+        waits = pauses(_REPORT_PAUSE_MAX)
+        while True:
+            wait = next(waits)
+            name, *words = command
+            reply = self._client.tell(str(name), [target], *words)[0]
+            if not isinstance(reply, Exception):
+                return bool(reply)
+            refused = action(reply) in (Action.GIVE_UP, Action.OTHER_NODE_IF_ACCEPTED)
+            final = not temporary(reply) or time.monotonic() + wait > until or self._last_attempt.is_set()
+            falls_back = otherwise is not None and too_old(reply)
+            shorter = with_short_reason(command, reply)
+            if shorter:
+                command = shorter
+            elif name == "ACKJOB" and words and refused:
+                (drop_result if words[0] == "RESULT" else _drop_failure)(job, reply)
+                command = [name]
+            elif words[:1] == ["GROUP"] and not temporary(reply) and not falls_back:
+                log.error("%sjob %s is postponed without its group: %s", task_prefix(job), job, reply, exc_info=reply)
+                command = [name, *words[1:]]
+            elif otherwise and refused:
+                command, otherwise = otherwise(reply), None
+            elif final:
+                log.error("%sthe broker did not hear %s for job %s, so it comes again: %s", task_prefix(job), name, job,
+                          reply, exc_info=reply)
+                return False
+            else:
+                self._last_attempt.wait(wait)
+
+    def give_back(self, jobs: Sequence[str]) -> None:
+        """Return jobs that were not done to their queues. That uses up no try."""
+        self._notice_fork()
+        jobs = [job for job in jobs if job not in self._inherited]
+        if not jobs:
+            return
+        for job in jobs:
+            self.end(job)
+        try:
+            replies = self._client.tell("NACK", jobs, "FREE")
+        finally:
+            for job in jobs:
+                self._client.release(job)
+        errors = [reply for reply in replies if isinstance(reply, Exception)]
+        if errors:
+            log.warning("%d jobs could not be given back; they come again when their RETRY is "
+                        "over: %s", len(errors), errors[0], exc_info=errors[0])
+
+    def stop_repeating(self) -> None:
+        """From now on, give up on a report after its next attempt."""
+        self._notice_fork()
+        self._last_attempt.set()
+
+    def close(self) -> None:
+        """Stop keeping jobs, and repeating reports."""
+        self.stop_repeating()
+        with self._changed:
+            self._closed = True
+            self._changed.notify_all()
+
+    def _run(self) -> None:
+        pid = os.getpid()
+        while True:
+            due = self._wait()
+            if not due or pid != os.getpid():  # under gevent, a fork copies this thread
+                return
+            self._client.keep_alive(lease.job for lease in due)
+            asked = time.monotonic()
+            replies: List[object] = [None] * len(due)
+            ask = [i for i, lease in enumerate(due) if not lease.last]
+            if ask:
+                # Leave time to ask another node before the first lease ends, unless that is too late.
+                left = min((due[i].sure_until - asked for i in ask if due[i].sure_until > asked), default=ANSWER_TIME)
+                answers = self._renew([due[i] for i in ask], max(_BEAT_TIME_MIN, min(left / 2, ANSWER_TIME)))
+                for i, answer in zip(ask, answers):
+                    replies[i] = answer
+            self._note(due, asked, replies)
+
+    def _renew(self, leases: List[Lease], limit: float) -> List[object]:
+        """Send WORKING, and return the replies. A lease is renewed even if its progress is refused."""
+        now = time.monotonic()
+        with self._changed:
+            options = [lease.progress.option(now) for lease in leases]
+        if now < self._progress_at:
+            options = [()] * len(leases)
+        replies = self._client._tell_each(
+            [("WORKING", lease.job, *option) for lease, option in zip(leases, options)], limit)
+        refused = [i for i, reply in enumerate(replies) if options[i] and _may_concern_progress(reply)]
+        if refused:
+            log.warning("jobs show no progress for a minute; it needs version 0.6: %s", replies[refused[0]])
+            self._progress_at = now + _REFUSAL_TIME
+            for i, reply in zip(refused, self._client.tell("WORKING", [leases[i].job for i in refused], limit=limit)):
+                replies[i] = reply
+        return replies
+
+    def _wait(self) -> List[Lease]:
+        """Wait until leases are due, and return them; none if the thread should end."""
+        with self._changed:
+            while not self._closed:
+                now = time.monotonic()
+                due = [lease for lease in self._leases.values() if lease.due() <= now]
+                if due:
+                    self._beating = {lease.job for lease in due}
+                    return due
+                self._wakes = min((lease.due() for lease in self._leases.values()), default=now + _IDLE_TIME)
+                idle = not self._leases
+                if not self._changed.wait(self._wakes - now) and idle and not self._leases:
+                    break
+            self._thread = None
+            return []
+
+    def _note(self, due: List[Lease], asked: float, replies: List[object]) -> None:
+        lost = []
+        with self._changed:
+            self._beating = set()
+            for lease, reply in zip(due, replies):
+                if lease.job not in self._leases:
+                    continue
+                if not lease.update(asked, reply):
+                    del self._leases[lease.job]
+                elif time.monotonic() < lease.until:
+                    continue
+                if repeats(lease.job) and not lease.told:  # nobody else gets an at-most-once job
+                    lease.told = True
+                    lost.append(lease)
+            self._changed.notify_all()
+        for lease in lost:
+            lease.lost()
+
+
+def _may_concern_progress(reply: object) -> bool:
+    return action(reply) is Action.GIVE_UP and code(reply) not in ("NOJOB", "TOOLATE", "NOPERM")
+
+
+def _drop_failure(job: str, error: Exception) -> None:
+    if too_old(error):
+        warn_of_old_node("a job that has failed for good counts as done")
+    else:
+        log.error("%sjob %s has failed, but is acknowledged as done: %s", task_prefix(job), job, error, exc_info=error)
