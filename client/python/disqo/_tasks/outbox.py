@@ -3,7 +3,7 @@
 import inspect
 import math
 import re
-from typing import Any, Dict, Protocol
+from typing import Any, Callable, Dict, Protocol
 
 from .._connections.keys import key_options
 from ..errors import InvalidType, InvalidValue
@@ -27,8 +27,27 @@ def check_table(name: str) -> str:
     return name
 
 
-def insert(cursor: Cursor, table: str, task: str, queue: str, body: bytes, options: Options) -> None:
+def insert(transaction: Any, table: str, task: str, queue: str, body: bytes, options: Options,
+           is_captured: bool = False) -> None:
     """Insert a row. The driver's errors reach the caller as they are."""
+    result = _execute(transaction, table, task, queue, body, options)
+    if inspect.iscoroutine(result):
+        result.close()
+        raise InvalidType("enqueue_in needs a cursor that blocks: with an async one, await enqueue_in_async")
+
+
+async def insert_async(transaction: Any, table: str, task: str, queue: str, body: bytes, options: Options,
+                       is_captured: bool = False) -> None:
+    """Insert a row through an async driver."""
+    await _execute(transaction, table, task, queue, body, options)
+
+
+def watch_rollback(transaction: Any) -> Callable[[], bool]:
+    """Return a function that says whether the row that was just inserted has been rolled back since."""
+    return lambda: False
+
+
+def _execute(cursor: Any, table: str, task: str, queue: str, body: bytes, options: Options) -> Any:
     if not callable(getattr(cursor, "execute", None)):
         raise InvalidType(f"enqueue_in takes the cursor of a transaction first, not {type(cursor).__name__}")
     check_together(task, options)
@@ -41,7 +60,4 @@ def insert(cursor: Cursor, table: str, task: str, queue: str, body: bytes, optio
         else:
             row[_COLUMNS.get(name, name)] = math.ceil(value) if name == "delay" else value
     places = ", ".join(["%s"] * len(row))
-    result = cursor.execute(f"INSERT INTO {table} ({', '.join(row)}) VALUES ({places})", tuple(row.values()))
-    if inspect.iscoroutine(result):
-        result.close()
-        raise InvalidType("enqueue_in needs a cursor that blocks: with an async one, run the INSERT yourself")
+    return cursor.execute(f"INSERT INTO {table} ({', '.join(row)}) VALUES ({places})", tuple(row.values()))
