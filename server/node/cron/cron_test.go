@@ -88,13 +88,30 @@ func TestSpellings(t *testing.T) {
 	require.Contains(t, parse(t, "*/90 * * * *").Warning(), "@every")
 }
 
+func TestZoneAtTheEnd(t *testing.T) {
+	t.Parallel()
+	for text, want := range map[string]string{
+		"0 5 * * * Europe/Amsterdam":         "CRON_TZ=Europe/Amsterdam 0 5 * * *",
+		"30 0 5 * * MON america/new_york":    "CRON_TZ=America/New_York 30 0 5 * * MON",
+		"'0 9, 17 * * mon - fri\tEtc/GMT+2'": "CRON_TZ=Etc/GMT+2 0 9, 17 * * mon - fri",
+		"@daily UTC\n":                       "CRON_TZ=UTC @daily",
+		"@every 2 hours UTC":                 "CRON_TZ=UTC @every 2 hours",
+		"0 5 * * * MON":                      "",
+		"@every 2 hours":                     "",
+	} {
+		w := parse(t, text)
+		require.Equal(t, want, w.Rewritten, text)
+		require.True(t, want == "" || w.Equal(parse(t, want)), text)
+	}
+}
+
 // What is no valid crontab is refused, or gets the reason as a warning if version 0.2 took it.
 func TestRefusals(t *testing.T) {
 	t.Parallel()
 	for want, list := range map[string][]string{
 		"a line has 5 fields":  {"", "daily", "* * * *", "0, 9 * * *", "0 0 9 * * * 2027", "TZ=UTC", "0 9 * * * root /bin/backup"},
 		"is no minute":         {"60 * * * *", "*/0 * * * *", "*-5 * * * *", "+5 * * * *", "0~30 * * * *", "H * * * *", "/5 * * * *", "1-2-3 * * * *"},
-		"is no hour":           {"0 24 * * *", "0 9am * * *", "0 mon * * *"},
+		"is no hour":           {"0 24 * * *", "0 24 * * * UTC", "0 9am * * *", "0 mon * * *"},
 		"is no day of the mon": {"0 0 0 * *", "0 0 32W * *", "0 0 W * *"},
 		"is no month":          {"0 0 1 0 *", "0 0 1 ju *", "0 0 1 marsh *"},
 		"is no day of the wee": {"0 0 * * 8", "0 0 * * t", "0 0 * * FRI#6", "0 0 * * L", "0 9 * * * 2027", "0 9 * * * backup.sh"},
@@ -108,6 +125,8 @@ func TestRefusals(t *testing.T) {
 		"whole seconds":        {"@every 0s", "@every 1.5s", "@every 10ms"},
 		"at most":              {"@every 99999999999999999999d", "@every 15000w15000w"},
 		"no time zone":         {"TZ=Mars/One @daily", "TZ=../../etc/passwd @daily", "TZ= 0 0 * * *", "TZ=Europe @daily"},
+		"'Asia/Tokio' is no t": {"0 5 * * * Asia/Tokio", "0 0 5 * * * Asia/Tokio", "@daily Asia/Tokio"},
+		"two time zones":       {"CRON_TZ=UTC 0 5 * * * Asia/Tokyo", "0 5 * * * UTC Asia/Tokyo", "tz=UTC @daily UTC"},
 		"may have 1024":        {strings.Repeat("1,", 600) + "1 * * * *"},
 	} {
 		for _, text := range list {
@@ -253,7 +272,7 @@ func TestRandomLines(t *testing.T) {
 
 // Whatever is accepted has a form for version 0.2, and times that move forward.
 func FuzzParse(f *testing.F) {
-	for _, text := range []string{"30 4 28 * tue", "TZ=utc 0 22-2/3, 7 L,3W * 5L", "@every 1.5d 2s", "'@daily'", "*/90 * * ? * 1#2"} {
+	for _, text := range []string{"30 4 28 * tue", "TZ=utc 0 22-2/3, 7 L,3W * 5L", "@every 1.5d 2s", "'@daily'", "*/90 * * ? * 1#2", "@daily utc"} {
 		f.Add(text)
 	}
 	f.Fuzz(func(t *testing.T, text string) {

@@ -13,7 +13,7 @@ import (
 const MaxLen = 1024
 
 // Parse reads an expression: five fields as in a crontab, six with the seconds first, @daily and the like, or @every with
-// a duration. CRON_TZ= or TZ= and a time zone may come before it. The text of an error is for the user.
+// a duration. CRON_TZ= or TZ= and a time zone may come before it, or a time zone after it. The text of an error is for the user.
 //
 // Programs for version 0.2 declare their schedules again at each start. So what only that version can read keeps its
 // meaning, and what it reads differently gets a warning.
@@ -23,6 +23,8 @@ func Parse(text string) (*Times, error) {
 	}
 	w, err := parseCrontab(text)
 	switch old, errOld := parseLegacy(text); {
+	case errOld != nil && err != nil:
+		return parseZoneLast(text, err)
 	case errOld != nil:
 	case err != nil:
 		old.ambiguous = err
@@ -32,6 +34,28 @@ func Parse(text string) (*Times, error) {
 	}
 	return w, err
 }
+
+// parseZoneLast reads an expression that ends in a time zone. refusal says why the text has no other meaning.
+func parseZoneLast(text string, refusal error) (*Times, error) {
+	m := zoneSuffix.FindStringSubmatch(unquote(tidy(text)))
+	switch {
+	case m == nil:
+		return nil, refusal
+	case guessZone(m[2]) == nil:
+		return nil, fmt.Errorf("%s is no time zone that this node knows, such as Europe/Berlin or UTC, and %w", quote(m[2]), refusal)
+	case zonePrefix.MatchString(m[1]):
+		return nil, errors.New("it has two time zones: keep only one")
+	}
+	text = "CRON_TZ=" + guessZone(m[2]).String() + " " + m[1]
+	w, err := Parse(text)
+	if err == nil {
+		w.Rewritten = text
+	}
+	return w, err
+}
+
+// zoneSuffix finds a last word such as UTC or Europe/Berlin that follows a whole line, a word such as @daily, or an interval.
+var zoneSuffix = regexp.MustCompile(`^((?:\S+ ){4,}\S+|.*@.+) ([A-Za-z][\w/+-]*)$`)
 
 // parseCrontab parses a crontab line or a word such as @daily, with an optional time zone. It ignores the rules of version 0.2.
 func parseCrontab(text string) (*Times, error) {

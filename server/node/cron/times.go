@@ -10,6 +10,8 @@ import (
 
 // Times are the times at which a schedule runs. They never change, and are safe for concurrent use.
 type Times struct {
+	Rewritten string // of an expression that ends in its time zone: the form with CRON_TZ=, which nodes before 0.7 can read
+
 	calendar *gocron.SpecSchedule // nil for an interval. It counts in UTC, which stands for what the clocks of the zone show
 	zone     *time.Location       // that the expression names; time.Local if it names none
 	implied  *Zone                // for an expression that names none; nil: that of this node

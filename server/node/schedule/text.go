@@ -2,6 +2,7 @@ package schedule
 
 import (
 	"bytes"
+	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -56,9 +57,10 @@ func encode(s *Schedule, times *cron.Times) (string, error) {
 	if size > model.MaxSchedule { // a refusal must not cost a copy of the job
 		return "", ErrTooLong
 	}
-	when := storedWhen{When: times.Legacy(s.When)}
-	if when.When != s.When {
-		when.Cron = s.When
+	typed := cmp.Or(times.Rewritten, s.When)
+	when := storedWhen{When: times.Legacy(typed)}
+	if when.When != typed {
+		when.Cron = typed
 	}
 	if zone := times.ImpliedZone(); times.NeedsZone() {
 		when.Zone = zone.Name

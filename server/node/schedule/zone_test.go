@@ -58,3 +58,20 @@ func TestOldScheduleGetsAZoneAndKeepsItsRuns(t *testing.T) {
 	require.Equal(t, before, n.listed())
 	require.Contains(t, n.Stored("s").Text, "Europe/Berlin")
 }
+
+func TestZoneAtTheEndIsStoredForOlderNodes(t *testing.T) {
+	t.Parallel()
+	n := nodeWithTZ(t, "JST-9")
+	n.declare("s", "0 5 * * * Europe/Amsterdam", "q", "b")
+	require.JSONEq(t, `{"when":"CRON_TZ=Europe/Amsterdam 0 5 * * *","add":["cQ==","Yg=="]}`, n.Stored("s").Text)
+	n.pass(24 * time.Hour)
+	require.Equal(t, []string{"05:00"}, n.runTimes("Europe/Amsterdam", "15:04"))
+	before := n.listed()
+	for _, when := range []string{"0 5 * * * Europe/Amsterdam", before[0].When} {
+		n.declare("s", when, "q", "b")
+		require.Equal(t, before, n.listed())
+	}
+
+	n.declare("s", "0 5 * * Monday UTC", "q", "b")
+	require.JSONEq(t, `{"when":"CRON_TZ=UTC 0 5 * * 1","cron":"CRON_TZ=UTC 0 5 * * Monday","add":["cQ==","Yg=="]}`, n.Stored("s").Text)
+}
