@@ -4,7 +4,7 @@ import math
 import time
 from contextlib import suppress
 from functools import partial
-from typing import Any, Dict, Iterable, List, Optional, Sequence, Tuple, Union
+from typing import Any, Dict, Iterable, List, Optional, Sequence, Tuple, Type, TypeVar, Union
 
 import redis
 
@@ -17,12 +17,14 @@ from ._connections.nodes import Nodes
 from ._connections.pauses import pauses
 from ._connections.replies import fields as fields
 from ._connections.settings import Settings
+from ._connections.url import from_environment, takes_url
 from ._worker.handlers import waiting_for
 from .errors import (NODE_FAILURES, Action, DisqoError, InvalidValue, Unreachable, WaitTimeout, action, own_errors,
                      refusal, temporary)
 from .results import Outcome, outcome_of
 
 Text = Union[str, bytes]
+C = TypeVar("C", bound="Client")
 
 USUAL_TTL = 86400  # seconds; what the broker gives if the producer says nothing
 SECONDS_MAX = 4294967295  # the longest TTL, 136 years
@@ -35,10 +37,6 @@ _WAIT_TIME = 5.0  # seconds; the longest wait of one WAITJOB. A node that hangs 
 
 def _unless_empty(key: Optional[Text]) -> Optional[Text]:
     return None if isinstance(key, (str, bytes)) and not key else key
-
-
-def _stripped(address: str) -> str:
-    return address.strip() if isinstance(address, str) else address  # Nodes explains what is wrong with another type
 
 
 def _may_be_copy(shown: Dict[str, Any]) -> bool:
@@ -76,20 +74,29 @@ class Client:
     username, ssl, ssl_ca_certs and so on. decode_responses applies to execute, pipeline, everywhere
     and subscribe; bodies and results are always bytes. The client connects when it is first used, and
     closes its connections when it is dropped. An empty address or option counts as not given.
+
+    A URL can take the place of the addresses: "disqos://user:password@a:7711,b:7711?spread=true".
+    An option beside it overrides that part of it, unless the option is None or empty.
     """
 
     @own_errors()
+    @takes_url
     def __init__(self, *addresses: str, discover: bool = True, spread: bool = False, **options: Any) -> None:
         if spread not in (True, False, None, ""):
             raise InvalidValue(f"spread is True or False, not {spread!r}")
         self._options = {name: value for name, value in options.items() if value != ""}
-        given = [address for address in map(_stripped, addresses) if address != ""]
+        given = [address for address in map(str.strip, addresses) if address != ""]
         discover = bool(discover) or str(discover) == ""
         nodes = self._nodes = Nodes(given or ["127.0.0.1"], self._options, discover, bool(spread))
         self._held: Dict[str, List[Optional[Release]]] = {}  # see getjob
         self._survey_at = 0.0  # time.monotonic() from which survey asks the cluster again
         # A reference to self would keep the connections of a dropped client until the garbage collector runs.
         self._settings = Settings(lambda queue: _execute(nodes, ("QGET", queue), ANSWER_TIME))
+
+    @classmethod
+    def from_env(cls: Type[C], **options: Any) -> C:
+        """Return a client for the URL in DISQO_URL, or for 127.0.0.1:7711. options override parts of the URL."""
+        return cls(from_environment(), **options)
 
     def close(self) -> None:
         """End all connections."""

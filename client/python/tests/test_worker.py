@@ -299,7 +299,7 @@ def test_wrong_arguments() -> None:
     for queues, handle in ("q", None), ([], print), ([""], print), ([None], print):
         with pytest.raises((TypeError, ValueError)):
             disqo.Worker(client, queues, handle)  # type: ignore[arg-type]
-    with pytest.raises(ValueError, match="host:port"):
-        disqo.Client("disqo://127.0.0.1:7711")
+    with pytest.raises(ValueError, match="must begin with disqo"):
+        disqo.Client("redis://127.0.0.1:7711")
     with pytest.raises(ValueError, match="longest"):
         client.add("q", "x", backoff=5)  # type: ignore[arg-type]

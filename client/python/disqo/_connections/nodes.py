@@ -10,7 +10,7 @@ import weakref
 from typing import Any, Callable, Dict, Iterable, List, Optional, Sequence, Set, TypeVar
 from urllib.parse import urlsplit
 
-from ..errors import NODE_FAILURES, DisqoError, InvalidValue, Unanswered, Unreachable, broke
+from ..errors import NODE_FAILURES, DisqoError, Unanswered, Unreachable, broke
 from .connection import Endpoint
 from .node import ANSWER_TIME, Aside, Command, Node, Release
 from .ranks import Ranks
@@ -55,9 +55,6 @@ class Nodes:
         self._list_at = time.monotonic() + _LIST_AGAIN  # when a node is asked for the others; each greeting does too
         places = []
         for address in addresses:
-            if not isinstance(address, str) or "/" in address or "@" in address:
-                raise InvalidValue(
-                    f"an address is host:port, not {address!r}; password and ssl are options")
             parts = urlsplit("//" + address)
             places.append((parts.hostname or "127.0.0.1", parts.port or DEFAULT_PORT))
         self._hosts = [host for host, _ in places]
