@@ -4,13 +4,20 @@ import inspect
 from types import SimpleNamespace
 from typing import Any, Callable, Dict, Optional, Tuple, get_type_hints
 
+from .._worker.job_log import log, printable
 from ..errors import DisqoError, InvalidType, InvalidValue, UnreadableTask
 from ..task_format import from_json, to_json
-from .values import JSON, Codec, Mismatch, codec_for, deferred, record
+from .codec import Codec, Mismatch, Unresolved, check_support, deferred
+from .containers import JSON, record
+from .values import codec_for
 
 
 class Function:
-    """Analyses a signature once. Each annotation is evaluated when its first value is converted."""
+    """Analyses a signature once. Each annotation is evaluated when its first value is converted.
+
+    That of the result is also checked as early as possible. If it is not supported, there is only a warning, because
+    the task is still useful to a caller that does not wait for it.
+    """
 
     def __init__(self, name: str, function: Callable[..., Any], timeout: Optional[float]) -> None:
         self.name = name
@@ -30,18 +37,49 @@ class Function:
                             self._required)
         self.has_result = self._signature.return_annotation not in (None, "None", type(None))
         self._result = self._codec(self._signature.return_annotation)
+        self._is_result_checked = False
+        self._warn_of_result(may_postpone=True)
+
+    def _warn_of_result(self, may_postpone: bool = False) -> None:
+        """Log once if the return type is not supported."""
+        if self._is_result_checked:
+            return
+        self._is_result_checked = True
+        try:
+            # A codec of its own, because a name in the annotation may get its final meaning later.
+            check_support(self._codec(self._signature.return_annotation), empty_fields=False)
+        except Mismatch as e:
+            if may_postpone and isinstance(e, Unresolved):
+                self._is_result_checked = False
+            else:
+                log.warning("%s", printable(f"task {self.name} runs, but its result is dropped: {self._advice(e)}"))
+
+    def _advice(self, problem: Mismatch) -> str:
+        annotation = self._signature.return_annotation
+        name = annotation if isinstance(annotation, str) else inspect.formatannotation(annotation)
+        remedy = ": define or import its names at the top of the module" if isinstance(problem, Unresolved) else ""
+        return (f"its return type {name} is not supported. A value {problem.args[0]}{remedy}. "
+                "If nobody needs the result, write -> None")
+
+    def check_result(self) -> None:
+        """Raise InvalidType if the return type is not supported, so that waiting for the result is of no use."""
+        try:
+            check_support(self._result, empty_fields=True)
+        except Mismatch as e:
+            raise InvalidType(f"cannot wait for the result of {self.name}: {self._advice(e)}") from None
 
     def _codec(self, annotation: Any, optional: bool = False) -> Codec:
         def make() -> Codec:
             names = getattr(inspect.unwrap(self._function), "__globals__", {})
             holder: Any = SimpleNamespace(__annotations__={"value": annotation})
-            hint = get_type_hints(holder, names)["value"]
+            hint = get_type_hints(holder, names, {})["value"]  # with locals, typing does not use its cache
             return codec_for(Optional[hint] if optional else hint)
 
         return JSON if annotation is inspect.Signature.empty else deferred(make)
 
     def bind(self, args: Tuple[Any, ...], kwargs: Dict[str, Any]) -> Tuple[Dict[str, Any], Dict[str, Any]]:
         """Return the arguments of a call by name: as they are, and in JSON's types. The worker adds the defaults."""
+        self._warn_of_result()
         try:
             values = self._by_name(args, kwargs)
             return values, self._args.encode(values)
@@ -60,6 +98,7 @@ class Function:
 
     def read_args(self, args: Dict[str, Any]) -> Dict[str, Any]:
         """Return the arguments in a body as the function takes them, or raise UnreadableTask."""
+        self._warn_of_result()
         try:
             values: Dict[str, Any] = self._args.decode(args)
         except (Mismatch, RecursionError) as e:

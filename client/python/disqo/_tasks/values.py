@@ -2,153 +2,63 @@
 
 import dataclasses
 import functools
-import math
-import re
+import sys
 import types
 from collections import abc
-from datetime import date, datetime, timedelta, timezone
-from decimal import Decimal
 from enum import Enum
-from typing import (Any, Callable, Collection, Dict, Literal, Mapping, NamedTuple, NoReturn, Optional, Union,
-                    get_args, get_origin, get_type_hints)
-from uuid import UUID
+from typing import Any, Collection, Dict, NoReturn, Optional, Tuple, Union, get_args, get_origin, get_type_hints
 
-Convert = Callable[[Any], Any]
+from .codec import Codec, Mismatch as Mismatch, deferred, expect, expect_exactly, parsed
+from .containers import JSON, SUPPORTED, dict_of, list_of, record, row, tuple_of
+from .models import is_model, model_codec
+from .scalars import SCALARS, plain
 
-_SUPPORTED = "use JSON's types, or annotate it as a dataclass, datetime, date, UUID, Decimal or Enum"
 _NONE: type = type(None)
 _UNIONS = (Union, getattr(types, "UnionType", Union))  # X | Y is new in Python 3.10
-_RFC_3339 = re.compile(r"(\d{4}-\d\d-\d\d)[Tt ](\d\d:\d\d:\d\d)(?:\.(\d+))?(?:[Zz]|([+-]\d\d:\d\d))")
-
-
-class Mismatch(Exception):
-    """A value does not fit its annotation. The message never has the value, because it goes into logs."""
-
-    def __init__(self, problem: str) -> None:
-        super().__init__(problem)
-        self.path = ""  # from the outermost value, for example .order.items[2]
-
-    def __str__(self) -> str:
-        return f"{self.path.lstrip('.') or 'the value'} {self.args[0]}"
-
-
-class Codec(NamedTuple):
-    """The conversions for one annotation. Both return new lists and dicts, and raise Mismatch."""
-
-    encode: Convert
-    decode: Convert
+_QUALIFIERS = ("Required", "NotRequired", "ReadOnly")  # of a key in a TypedDict
 
 
 def codec_for(annotation: Any) -> Codec:
     """Return the codec for an evaluated annotation. If it is not supported, the codec refuses every value."""
     origin = get_origin(annotation) or annotation
     members = get_args(annotation)
-    if hasattr(annotation, "__supertype__"):  # a NewType
-        return codec_for(annotation.__supertype__)
+    wrapped = _wrapped(annotation)
+    if wrapped is not None:
+        return codec_for(wrapped)
+    if type(annotation).__name__ == "TypeAliasType":  # the statement type of Python 3.12
+        return deferred(lambda: codec_for(annotation.__value__), annotation)
     if origin in _UNIONS:
         return _union(annotation)
-    if origin is Literal:
+    if _form(origin) == "Literal":
         return _literal(members)
+    if _form(origin) in ("NoReturn", "Never"):
+        return _unsupported(annotation)._replace(parts=tuple)  # such a task has no result to lose
     if origin in (list, abc.Sequence):
-        return _each(_list, codec_for(members[0]) if members else JSON)
+        return list_of(codec_for(members[0]) if members else JSON)
     if origin in (dict, abc.Mapping):
-        return _each(_dict, codec_for(members[1]) if members else JSON)
-    if annotation is Any or isinstance(annotation, type):
-        return _SIMPLE.get(annotation) or _class(annotation)
+        return dict_of(codec_for(members[1]) if members else JSON)
+    if origin is tuple:
+        return _tuple(annotation)
+    if annotation is Any or annotation is object:
+        return JSON
+    if isinstance(annotation, type):
+        return SCALARS.get(annotation) or _class(annotation)
     return _unsupported(annotation)
 
 
-def deferred(make: Callable[[], Codec]) -> Codec:
-    """Return a codec that is made at its first use, when the names in forward references exist."""
-    @functools.lru_cache(maxsize=None)
-    def made() -> Codec:
-        try:
-            return make()
-        except Exception as e:  # an annotation is any expression
-            raise Mismatch(f"has an annotation that cannot be evaluated ({e})") from e
-
-    return Codec(lambda value: made().encode(value), lambda value: made().decode(value))
+def _form(origin: Any) -> str:
+    """Return the name of a special form such as Literal. typing_extensions may have its own object for it."""
+    module, _, name = repr(origin).partition(".")
+    return name if module in ("typing", "typing_extensions") else ""
 
 
-def record(fields: Mapping[str, Codec], required: Collection[str]) -> Codec:
-    """Return the codec for a dict whose keys each have their own type. It leaves out other keys."""
-    def convert(converters: Dict[str, Convert], values: Any) -> Dict[str, Any]:
-        if not isinstance(values, dict):
-            _expect(values, dict)
-        converted = {}
-        for name, one in converters.items():
-            if name in values:
-                converted[name] = _at(name, one, values[name])
-            elif name in required:
-                _at(name, _missing, None)
-        return converted
-
-    return Codec(functools.partial(convert, {name: codec.encode for name, codec in fields.items()}),
-                 functools.partial(convert, {name: codec.decode for name, codec in fields.items()}))
-
-
-def _missing(_: None) -> NoReturn:
-    raise Mismatch("is missing")
-
-
-def _at(key: Union[str, int], convert: Convert, value: Any) -> Any:
-    """Convert a part of a value, and note its place in an error."""
-    try:
-        return convert(value)
-    except Mismatch as e:
-        e.path = (f"[{key}]" if isinstance(key, int) else f".{key}") + e.path
-        raise
-
-
-def _expect(value: Any, *kinds: type) -> Any:
-    is_bool_for_number = isinstance(value, bool) and bool not in kinds
-    if is_bool_for_number or not isinstance(value, kinds):
-        found = "None" if value is None else type(value).__name__
-        raise Mismatch(f"must be {' or '.join(kind.__name__ for kind in kinds)}, not {found}")
-    if isinstance(value, float) and not math.isfinite(value):
-        raise Mismatch("must be a finite number: JSON has no NaN or infinity")
-    return value
-
-
-def _plain(*kinds: type) -> Codec:
-    unchecked = set(kinds) - {float}
-
-    def check(value: Any) -> Any:
-        return value if type(value) in unchecked else _expect(value, *kinds)
-
-    return Codec(check, check)
-
-
-def _json(value: Any) -> Any:
-    if value is None or isinstance(value, (str, int)):
-        return value
-    if isinstance(value, float):
-        return _expect(value, float)
-    if isinstance(value, list):
-        return _list(_json, value)
-    if isinstance(value, dict):
-        return _dict(_json, value)
-    raise Mismatch(f"is of type {type(value).__name__}: {_SUPPORTED}")
-
-
-def _list(convert: Convert, values: Any) -> Any:
-    return [_at(i, convert, value) for i, value in enumerate(_expect(values, list, tuple))]
-
-
-def _dict(convert: Convert, values: Any) -> Any:
-    if not all(isinstance(key, str) for key in _expect(values, abc.Mapping)):
-        raise Mismatch("must have only str as keys, as in JSON")
-    return {key: _at(key, convert, value) for key, value in values.items()}
-
-
-def _each(container: Callable[[Convert, Any], Any], item: Codec) -> Codec:
-    """Return the codec of a list or dict. It reads null as an empty one, which is how Go writes those."""
-    def decode(values: Any) -> Any:
-        if values is None:
-            return [] if container is _list else {}
-        return container(item.decode, values)
-
-    return Codec(functools.partial(container, item.encode), decode)
+def _wrapped(annotation: Any) -> Any:
+    """Return the type in a NewType, in Annotated or in one of _QUALIFIERS, or None."""
+    if hasattr(annotation, "__supertype__"):
+        return annotation.__supertype__
+    if hasattr(annotation, "__metadata__") and hasattr(annotation, "__origin__"):
+        return annotation.__origin__
+    return get_args(annotation)[0] if _form(get_origin(annotation)) in _QUALIFIERS else None
 
 
 def _union(annotation: Any) -> Codec:
@@ -157,30 +67,48 @@ def _union(annotation: Any) -> Codec:
     if len(members) == 1:
         codec = codec_for(members[0])
     elif all(member in (str, int, float, bool) for member in members):
-        codec = _plain(*members, *([int] if float in members else []))
+        codec = plain(*members, *([int] if float in members else []))
     else:
         codec = _unsupported(annotation)
     if len(members) == len(get_args(annotation)):
         return codec
     return Codec(lambda value: None if value is None else codec.encode(value),
-                 lambda value: None if value is None else codec.decode(value))
+                 lambda value: None if value is None else codec.decode(value), lambda: [codec], may_be_empty=True)
 
 
 def _literal(choices: Collection[Any]) -> Codec:
-    def check(value: Any) -> Any:
-        if not any(value == choice and type(value) is type(choice) for choice in choices):
-            raise Mismatch(f"must be one of {', '.join(map(repr, choices))}")
-        return _json(value)
+    pairs = [(choice, choice.value if isinstance(choice, Enum) else choice) for choice in choices]
 
-    return Codec(check, check)
+    def find(side: int, value: Any) -> Tuple[Any, Any]:
+        for pair in pairs:
+            choice = pair[side]
+            if value == choice and type(value) is type(choice):
+                return pair
+        raise Mismatch(f"must be one of {', '.join(map(repr, choices))}")
+
+    return Codec(lambda value: JSON.encode(find(0, value)[1]), lambda value: find(1, value)[0])
+
+
+def _tuple(annotation: Any) -> Codec:
+    members = get_args(annotation)
+    if annotation in (tuple, Tuple):
+        return tuple_of(JSON)
+    if members[1:] == (...,):
+        return tuple_of(codec_for(members[0]))
+    return row([codec_for(member) for member in members if member != ()])  # Tuple[()] before Python 3.11
 
 
 def _class(cls: type) -> Codec:
     if issubclass(cls, Enum):
-        return Codec(lambda member: _json(_expect(member, cls).value), functools.partial(_parse, cls, cls.__name__))
+        return Codec(lambda member: JSON.encode(expect(member, cls).value),
+                     functools.partial(parsed, cls, cls.__name__))
     if dataclasses.is_dataclass(cls):
-        return deferred(lambda: _dataclass(cls))
-    return _unsupported(cls)
+        return deferred(lambda: _dataclass(cls), cls)
+    if issubclass(cls, dict) and hasattr(cls, "__total__"):
+        return deferred(lambda: _typed_dict(cls), cls)
+    if issubclass(cls, tuple) and hasattr(cls, "_fields"):
+        return deferred(lambda: _named_tuple(cls), cls)
+    return model_codec(cls) if is_model(cls) else _unsupported(cls)
 
 
 def _dataclass(cls: type) -> Codec:
@@ -190,77 +118,55 @@ def _dataclass(cls: type) -> Codec:
     codec = record({field.name: codec_for(hints[field.name]) for field in fields}, required)
 
     def encode(value: Any) -> Any:
-        if type(value) is not cls:  # a subclass would arrive as its base class
-            raise Mismatch(f"must be {cls.__name__}, not {type(value).__name__}")
+        expect_exactly(value, cls)
         return codec.encode({field.name: getattr(value, field.name) for field in fields})
 
-    return Codec(encode, lambda value: _parse(lambda values: cls(**values), cls.__name__, codec.decode(value)))
+    return Codec(encode, lambda value: parsed(lambda values: cls(**values), cls.__name__, codec.decode(value)),
+                 codec.parts)
+
+
+def _hints(cls: type) -> Dict[str, Any]:
+    """Return the annotations of a class with their _QUALIFIERS. A class in a function can name itself too."""
+    extras = {"include_extras": True} if sys.version_info >= (3, 9) else {}
+    return get_type_hints(cls, None, {cls.__name__: cls}, **extras)
+
+
+def _typed_dict(cls: type) -> Codec:
+    hints = _hints(cls)
+    by_total = getattr(cls, "__required_keys__", ())  # Python 3.8 does not record them, so any key may be missing
+    required = {name for name, hint in hints.items() if _is_required(hint, name in by_total)}
+    codec = record({name: codec_for(hint) for name, hint in hints.items()}, required)
+
+    def encode(value: Any) -> Any:
+        for key in expect(value, dict):
+            if key not in hints:  # it would not arrive
+                raise Mismatch(f"has the key {key!r}, which {cls.__name__} does not declare")
+        return codec.encode(value)
+
+    return codec._replace(encode=encode)
+
+
+def _is_required(hint: Optional[Any], by_total: bool) -> bool:
+    """Whether a TypedDict needs a key. The class itself misses a qualifier in an annotation that is a string."""
+    while hint is not None:
+        form = _form(get_origin(hint))
+        if form in ("Required", "NotRequired"):
+            return form == "Required"
+        hint = _wrapped(hint)
+    return by_total
+
+
+def _named_tuple(cls: Any) -> Codec:
+    hints = _hints(cls)
+    codec = row([codec_for(hints.get(name, Any)) for name in cls._fields], len(cls._field_defaults))
+    return Codec(lambda value: codec.encode(expect_exactly(value, cls)),
+                 lambda value: parsed(lambda items: cls(*items), cls.__name__, codec.decode(value)), codec.parts)
 
 
 def _unsupported(annotation: Any) -> Codec:
     name = annotation.__name__ if isinstance(annotation, type) else annotation
 
-    def refuse(_: Any) -> NoReturn:
-        raise Mismatch(f"is annotated as {name}: {_SUPPORTED}")
+    def refuse(_: Any = None) -> NoReturn:
+        raise Mismatch(f"is annotated as {name}: {SUPPORTED}")
 
-    return Codec(refuse, refuse)
-
-
-def _parse(parse: Convert, kind: str, value: Any) -> Any:
-    try:
-        return parse(value)
-    except Exception:  # a dataclass can raise anything. Its message may have the value.
-        raise Mismatch(f"is not a valid {kind}") from None
-
-
-def _as_text(cls: type, write: Convert, read: Convert, kind: Optional[str] = None) -> Codec:
-    return Codec(lambda value: write(_expect(value, cls)),
-                 lambda text: _parse(read, kind or cls.__name__, _expect(text, str)))
-
-
-def _write_time(time: datetime) -> str:
-    offset = time.utcoffset()
-    if offset is None:
-        raise Mismatch("is a naive datetime: give it a time zone, as in datetime.now(timezone.utc)")
-    has_seconds = offset % timedelta(minutes=1)  # which RFC 3339 does not allow
-    return (time.astimezone(timezone.utc) if has_seconds else time).isoformat()
-
-
-def _read_time(text: str) -> datetime:
-    """Before Python 3.11, fromisoformat takes neither Z nor the nanoseconds that Go writes."""
-    match = _RFC_3339.fullmatch(text)
-    if not match:
-        raise ValueError(text)
-    day, clock, fraction, offset = match.groups()
-    return datetime.fromisoformat(f"{day}T{clock}.{(fraction or '')[:6]:0<6}{offset or '+00:00'}")
-
-
-def _write_date(day: date) -> str:
-    if isinstance(day, datetime):
-        raise Mismatch("must be date, not datetime")
-    return day.isoformat()
-
-
-def _finite(number: Decimal) -> Decimal:
-    if not number.is_finite():
-        raise Mismatch("must be a finite number")
-    return number
-
-
-JSON = Codec(_json, _json)
-"""For values without an annotation."""
-
-_SIMPLE: Dict[Any, Codec] = {
-    Any: JSON,
-    object: JSON,
-    _NONE: _plain(_NONE),
-    str: _plain(str),
-    bool: _plain(bool),
-    int: _plain(int),
-    float: Codec(_plain(float, int).encode, lambda number: _parse(float, "float", _expect(number, float, int))),
-    datetime: _as_text(datetime, _write_time, _read_time, "time in RFC 3339"),
-    date: _as_text(date, _write_date, date.fromisoformat),
-    UUID: _as_text(UUID, str, UUID),
-    Decimal: Codec(lambda number: str(_finite(_expect(number, Decimal))),
-                   lambda number: _finite(_parse(Decimal, "Decimal", str(_expect(number, str, int, float))))),
-}
+    return Codec(refuse, refuse, refuse)

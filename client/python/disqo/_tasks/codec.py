@@ -1,0 +1,106 @@
+"""What the conversions of all annotations share."""
+
+import functools
+import math
+from typing import Any, Callable, Iterable, NamedTuple, Optional, Set, Union
+
+Convert = Callable[[Any], Any]
+
+
+class Mismatch(Exception):
+    """A value does not fit its annotation. The message never has the value, because it goes into logs."""
+
+    def __init__(self, problem: str) -> None:
+        super().__init__(problem)
+        self.path = ""  # from the outermost value, for example .order.items[2]
+
+    def __str__(self) -> str:
+        return f"{self.path.lstrip('.') or 'the value'} {self.args[0]}"
+
+
+class Unresolved(Mismatch):
+    """An annotation cannot be evaluated. It may name a class that is defined later."""
+
+
+class Codec(NamedTuple):
+    """The conversions for one annotation. Both return new lists and dicts, and raise Mismatch."""
+
+    encode: Convert
+    decode: Convert
+    parts: Callable[[], Iterable[Any]] = tuple
+    """Returns the codecs that this one uses, or raises Mismatch if the annotation is not supported."""
+    may_be_empty: bool = False
+    """Whether None or an empty container fits, whatever the parts are."""
+    definition: Optional[object] = None
+    """The class or alias. Only these can contain themselves."""
+
+
+def deferred(make: Callable[[], Codec], definition: Optional[object] = None) -> Codec:
+    """Return a codec that is made at its first use, when the names in forward references exist."""
+    @functools.lru_cache(maxsize=None)
+    def made() -> Codec:
+        try:
+            return make()
+        except Exception as e:  # an annotation is any expression
+            raise Unresolved(f"has an annotation that cannot be evaluated ({e})") from e
+
+    return Codec(lambda value: made().encode(value), lambda value: made().decode(value), lambda: [made()],
+                 definition=definition)
+
+
+def check_support(codec: Codec, empty_fields: bool) -> None:
+    """Raise Mismatch if a part of an annotation is not supported.
+
+    With empty_fields, that is allowed in a field which can stay empty, since the rest of its class still travels.
+    """
+    seen: Set[object] = set()
+
+    def visit(part: Codec, is_field: bool) -> None:
+        if part.definition in seen or (empty_fields and is_field and part.may_be_empty):
+            return
+        if part.definition is not None:
+            seen.add(part.definition)
+        for inner in part.parts():
+            visit(inner, is_field or isinstance(part.definition, type))
+
+    visit(codec, False)
+
+
+def at(key: Union[str, int], convert: Convert, value: Any) -> Any:
+    """Convert a part of a value, and note its place in an error."""
+    try:
+        return convert(value)
+    except Mismatch as e:
+        e.path = step(key) + e.path
+        raise
+
+
+def step(key: Union[str, int]) -> str:
+    """Return how a key or index looks in a path."""
+    return f"[{key}]" if isinstance(key, int) else f".{key}"
+
+
+def expect(value: Any, *kinds: type) -> Any:
+    """Return a value if it has one of these types, and JSON can hold it."""
+    is_bool_for_number = isinstance(value, bool) and bool not in kinds
+    if is_bool_for_number or not isinstance(value, kinds):
+        found = "None" if value is None else type(value).__name__
+        raise Mismatch(f"must be {' or '.join(kind.__name__ for kind in kinds)}, not {found}")
+    if isinstance(value, float) and not math.isfinite(value):
+        raise Mismatch("must be a finite number: JSON has no NaN or infinity")
+    return value
+
+
+def expect_exactly(value: Any, cls: type) -> Any:
+    """Return a value if it has this very class. A subclass would arrive as its base class."""
+    if type(value) is not cls:
+        raise Mismatch(f"must be {cls.__name__}, not {type(value).__name__}")
+    return value
+
+
+def parsed(parse: Convert, kind: str, value: Any) -> Any:
+    """Return what parse makes of a value."""
+    try:
+        return parse(value)
+    except Exception:  # a dataclass can raise anything. Its message may have the value.
+        raise Mismatch(f"is not a valid {kind}") from None
