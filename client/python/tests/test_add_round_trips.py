@@ -22,7 +22,7 @@ def never_quiet(monkeypatch: pytest.MonkeyPatch) -> None:
 @pytest.fixture
 def seldom(monkeypatch: pytest.MonkeyPatch) -> None:
     """Let each call find that the settings and the list of nodes are ten seconds old."""
-    for name in "settings._FRESH_TIME", "nodes._LIST_AGAIN":
+    for name in "_connections.settings._FRESH_TIME", "_connections.nodes._LIST_AGAIN":
         monkeypatch.setattr(f"disqo.{name}", 0)
 
 

@@ -18,8 +18,8 @@ pytestmark = pytest.mark.usefixtures("quick_stop")
 @pytest.fixture(autouse=True)
 def patient(monkeypatch: pytest.MonkeyPatch) -> None:
     """Let no stall of a busy machine make a report or a hook slow, or a renewal or HELLO due."""
-    for name in ("worker._REPORT_TIME", "worker._QUICK_HOOK_TIME", "roster._TURN_TIME", "leases._FIRST_BEAT",
-                 "nodes._LIST_AGAIN"):
+    for name in ("worker._REPORT_TIME", "worker._QUICK_HOOK_TIME", "_worker.roster._TURN_TIME",
+                 "_worker.leases._FIRST_BEAT", "_connections.nodes._LIST_AGAIN"):
         monkeypatch.setattr(f"disqo.{name}", 600)
 
 
