@@ -71,6 +71,8 @@ class Worker:
         that expire, that others bury, or whose last try ends with a crash or an expired lease.
     """
 
+    _runner_class = Runner
+
     @own_errors()
     def __init__(
         self, client: Client, queues: Union[str, Sequence[str]], handle: Callable[[Job], object],
@@ -103,7 +105,7 @@ class Worker:
         self._on_start: Optional[Callable[[Entry], None]] = None  # is called just before each handler
         self._on_end: Optional[Work] = None  # is called after it, before the next job is fetched
         self._shift = Shift(seconds_of(stop_time))
-        self._runner = Runner(handlers)
+        self._runner = self._runner_class(handlers)
         self._isolates = functools.partial(_isolates, handlers, self._runner)
         self._roster = Roster(handlers, self._isolates, self._shift)
         self._watch = Watch(handlers, self._roster, self._shift, self._runner)

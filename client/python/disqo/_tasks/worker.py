@@ -17,11 +17,14 @@ from ..verdicts import Bury
 from ..worker import Job, Worker
 from .batch_state import BATCH_TASK
 from .batch_steps import Delivery
+from .django_connections import DjangoRunner
 from .registry import Registry
 
 
 class TaskWorker(Worker):
     """Runs tasks and batches, each task with its own time limit, between the app's hooks."""
+
+    _runner_class = DjangoRunner
 
     def __init__(self, client: Client, queues: Union[str, Sequence[str]], registry: Registry, **options: Any) -> None:
         super().__init__(client, queues, self._run_task, **options)

@@ -3,11 +3,26 @@
 import contextvars
 import os
 import threading
-from typing import Callable, List, Optional
+from typing import Callable, List, Optional, Set
 
 _IDLE_TIME = 2.0  # seconds without work after which a thread ends, so that none outlives a dropped owner
 
 Work = Callable[[], object]
+
+
+class _Local(threading.local):
+    at_end: Optional[Set[Work]] = None  # exists only in the threads of Threads
+
+
+_local = _Local()
+
+
+def at_end_of_thread(work: Work) -> bool:
+    """If this thread is used again, let it call a function once before it ends. Return whether it is."""
+    if _local.at_end is None:
+        return False
+    _local.at_end.add(work)
+    return True
 
 
 class _Idle:
@@ -48,10 +63,16 @@ class Threads:
         """Call functions until none comes. An idle thread has no reference to any, not even to the first."""
         idle, pid = _Idle(), os.getpid()
         idle.work = first.pop()
-        while idle.work is not None and pid == os.getpid():  # under gevent, a fork copies this thread
-            contextvars.Context().run(idle.work)
-            idle.work = None
-            self._wait(idle)
+        _local.at_end = set()
+        try:
+            while idle.work is not None and pid == os.getpid():  # under gevent, a fork copies this thread
+                contextvars.Context().run(idle.work)
+                idle.work = None
+                self._wait(idle)
+        finally:
+            if pid == os.getpid():
+                for work in _local.at_end:
+                    work()
 
     def _wait(self, idle: _Idle) -> None:
         self._idle.append(idle)
