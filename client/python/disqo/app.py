@@ -3,23 +3,27 @@
 from __future__ import annotations
 
 import contextlib
+import dataclasses
+import functools
 import inspect
 import itertools
 from datetime import datetime
-from typing import (TYPE_CHECKING, Any, Callable, Coroutine, Dict, Iterable, Iterator, Optional, Protocol, Sequence,
-                    Tuple, TypeVar, Union, overload)
+from typing import (TYPE_CHECKING, Any, Callable, Coroutine, Dict, Iterable, Iterator, List, Literal, NoReturn,
+                    Optional, Protocol, Sequence, Tuple, TypeVar, Union, overload)
 
 from ._connections.durations import Duration
 from ._tasks.batch_state import KEEP_TIME, TASKS_MAX, State, parts_of, write_state
 from ._tasks.function import Function
+from ._tasks.offload import in_thread
 from ._tasks.options import KEY_OPTIONS, Options, changed, check_duration, check_name, check_together, for_now
 from ._tasks.outbox import USUAL_TABLE, check_table
+from ._tasks.queue_settings import words_of
 from ._tasks.registry import Middleware, Registry
 from ._tasks.store import BrokerStore
 from ._tasks.worker import TaskWorker
 from .client import SECONDS_MAX, Client
 from .errors import AddError, DisqoError, InvalidType, InvalidValue
-from .task import Call, P, R, Task, in_thread
+from .task import Call, P, R, Task, keeping_result
 from .task_format import Message
 from .task_handles import BatchHandle
 from .worker import Worker
@@ -31,7 +35,7 @@ Hook = TypeVar("Hook", bound=Callable[[Message], Iterator[object]])
 DeathHook = TypeVar("DeathHook", bound=Callable[[Message, BaseException], object])
 WorkerHook = TypeVar("WorkerHook", bound=Callable[[], object])
 
-_BATCH_OPTIONS = {"retry": 30, "maxtries": 25, "keep": KEEP_TIME}
+_BATCH_OPTIONS = {"retry": 30, "maxtries": 25}
 _BATCH_TTL = 7 * 86400  # seconds after its delay
 
 
@@ -48,14 +52,16 @@ class _Decorator(Protocol):
 class App:
     """The tasks of an application, and their middleware. Threads can share it.
 
-    outbox is the table for Task.enqueue_in.
+    outbox is the table for Task.enqueue_in. name tells this app's schedules from those of others; see apply.
     """
 
-    def __init__(self, client: Client, *, outbox: str = USUAL_TABLE) -> None:
+    def __init__(self, client: Client, *, outbox: str = USUAL_TABLE, name: Optional[str] = None) -> None:
         if not isinstance(client, Client):
             raise InvalidType(f"an App takes a disqo.Client, not {type(client).__name__}")
         self._client = client
         self._registry = Registry(BrokerStore(client), check_table(outbox))
+        self._name = None if name is None else check_name("name", name)
+        self._declarations = self._registry.declarations
         self._queues: Dict[str, None] = {}  # of the tasks, in their order
 
     @overload
@@ -86,7 +92,8 @@ class App:
 
         name: what jobs call the task, in all languages. The default is the function's name, without its module.
         timeout: the task's time limit, in place of the worker's time_limit.
-        keep: for how long a handle can get the result. The default is an hour, unless the function is "-> None".
+        keep: for how long a handle can get the result. The default is the queue's KEEP, but at least an hour
+            unless the function is "-> None".
 
         The other options are those of Client.add_many.
         """
@@ -98,8 +105,6 @@ class App:
             raise InvalidValue("timeout must be above 0, or None for the worker's time_limit")
 
         def register(function: Callable[..., Any]) -> Task[Any, Any]:
-            if not callable(function):
-                raise InvalidType(f"a task is a function, not {function!r}; give its name as name=")
             registered = Function(self._free_name(name, function), function, limit)
             self._registry.functions[registered.name] = registered
             self._queues[queue] = None
@@ -107,11 +112,38 @@ class App:
 
         return register if function is None else register(function)
 
+    def declare(
+        self, /, *, name: Optional[str] = None, queue: str = "default", maxtries: Optional[int] = None,
+        backoff: Optional[Tuple[Duration, Duration]] = None, retry: Optional[Duration] = None,
+        ttl: Optional[Duration] = None, keep: Optional[Duration] = None, priority: Optional[int] = None,
+        group: Optional[str] = None, delay: Optional[Duration] = None,
+    ) -> _Decorator:
+        """Return a decorator for a task that another program runs. The function only gives the name and the types.
+
+        The options are those of task. This app's workers neither run the task nor serve its queue for it.
+        """
+        check_name("queue", queue)
+        options = changed({}, maxtries=maxtries, backoff=backoff, retry=retry, ttl=ttl, keep=keep, priority=priority,
+                          group=group, delay=delay)
+
+        def register(function: Callable[..., Any]) -> Any:
+            @functools.wraps(function)
+            def refuse(*args: Any, **kwargs: Any) -> NoReturn:
+                raise InvalidType(f"another program runs {declared.name}, so it cannot be called: enqueue it")
+
+            declared = Function(self._free_name(name, function), function, None)
+            self._registry.foreign.add(declared.name)
+            return Task(self._registry, declared, refuse, queue, options)
+
+        return register
+
     def _free_name(self, given: Optional[str], function: Callable[..., Any]) -> str:
+        if not callable(function):
+            raise InvalidType(f"a task is a function, not {function!r}; give its name as name=")
         name = check_name("name", getattr(function, "__name__", "") if given is None else given)
         if name.startswith("disqo."):
             raise InvalidValue(f"a task cannot be named {name}: names that begin with disqo. are reserved")
-        if name in self._registry.functions:
+        if name in self._registry.functions or name in self._registry.foreign:
             raise InvalidValue(f"this app already has a task named {name}: give one of them another name=")
         return name
 
@@ -149,6 +181,32 @@ class App:
         self._registry.on_stop.append(_hook(hook))
         return hook
 
+    def queue(
+        self, pattern: str, /, *,
+        ttl: Optional[Duration] = None, retry: Optional[Duration] = None, maxtries: Optional[int] = None,
+        backoff: Optional[Tuple[Duration, Duration]] = None, keep: Optional[Duration] = None,
+        maxcrashes: Optional[int] = None, onexpire: Optional[Literal["dead", "drop"]] = None,
+        maxjobs: Optional[int] = None, maxbytes: Union[int, str, None] = None, groupmaxjobs: Optional[int] = None,
+        rate: Optional[Tuple[int, Duration]] = None, burst: Optional[int] = None, active: Optional[int] = None,
+        breaker: Optional[Tuple[int, Duration]] = None, fair: bool = False, ordered: bool = False,
+        grouprate: Optional[Tuple[int, Duration]] = None, groupactive: Optional[int] = None,
+    ) -> None:
+        """Declare all settings of the queues that match a name or glob, as in QSET. Nothing is sent until apply."""
+        self._declarations.add_queue(check_name("pattern", pattern), words_of(
+            ttl=ttl, retry=retry, maxtries=maxtries, backoff=backoff, keep=keep, maxcrashes=maxcrashes,
+            onexpire=onexpire, maxjobs=maxjobs, maxbytes=maxbytes, groupmaxjobs=groupmaxjobs, rate=rate, burst=burst,
+            active=active, breaker=breaker, fair=fair, ordered=ordered, grouprate=grouprate, groupactive=groupactive))
+
+    def apply(self) -> List[str]:
+        """Send what queue and Task.periodic have declared. Call it once at each deploy, and not in a worker.
+
+        It removes the schedules that an app of this name has declared before and this one does not, and returns
+        their names.
+        """
+        if self._name is None:
+            raise InvalidValue('apply finds its schedules by the name of the app: use App(client, name="shop")')
+        return self._registry.store.apply(self._declarations, self._name)
+
     def unschedule(self, name: str) -> bool:
         """Delete a schedule that Task.schedule has made, and return whether it existed."""
         return self._registry.store.unschedule(name)
@@ -169,9 +227,12 @@ class App:
         for call in (*tasks, then):
             _check_call(call)
         queue = then._queue if queue is None else check_name("queue", queue)
+        store = self._registry.store
+        options["keep"] = max(KEEP_TIME, store.keep_of(queue, "add"))
+        if then._has_result:
+            then = dataclasses.replace(then, _options=keeping_result(self._registry, then._queue, then._options, "add"))
         state = State(len(tasks), parts=parts_of(map(self._encode, tasks)), then=parts_of([self._encode(then)])[0])
         body = write_state(state, {})
-        store = self._registry.store
         try:
             return BatchHandle(store, store.add(queue, body, options))
         except DisqoError as e:

@@ -2,19 +2,19 @@
 
 from __future__ import annotations
 
-import asyncio
-import contextvars
 import copy
 import functools
 import sys
 from dataclasses import dataclass
 from datetime import datetime
-from typing import TYPE_CHECKING, Any, Callable, Coroutine, Dict, Generic, Optional, Tuple, TypeVar
+from typing import TYPE_CHECKING, Any, Callable, Coroutine, Dict, Generic, Literal, Optional, Tuple, TypeVar
 
 from ._connections.durations import Duration
+from ._tasks.declarations import Schedule
 from ._tasks.function import Function
-from ._tasks.options import Options, changed, check_name
-from ._tasks.outbox import Cursor, insert
+from ._tasks.offload import in_thread
+from ._tasks.options import Options, changed, check_flag, check_name
+from ._tasks.outbox import insert, insert_async, watch_rollback
 from ._tasks.registry import Registry
 from .errors import InvalidValue
 from .task_format import write_body
@@ -31,13 +31,18 @@ P = ParamSpec("P")
 R = TypeVar("R")
 SomeTask = TypeVar("SomeTask", bound="Task[Any, Any]")
 
+Transaction = object
+"""A cursor, connection or session. docs/develop/outbox.md lists those that work."""
+
 _RESULT_TIME = 3600  # seconds for which a result is kept by default
 
 
-async def in_thread(work: Callable[[], R]) -> R:
-    """Call a function in the event loop's executor, with the caller's context variables."""
-    context = contextvars.copy_context()
-    return await asyncio.get_running_loop().run_in_executor(None, lambda: context.run(work))
+def keeping_result(registry: Registry, queue: str, options: Options, use: Literal["add", "outbox"]) -> Options:
+    """Return the options of a task that has a result. The default must not shorten the queue's KEEP."""
+    if "keep" in options:
+        return options
+    of_queue = registry.store.keep_of(queue, use) or registry.declarations.keep_of(queue)  # the broker may be down
+    return {"keep": max(_RESULT_TIME, of_queue), **options}
 
 
 @dataclass(frozen=True, repr=False)
@@ -47,6 +52,7 @@ class Call:
     _name: str
     _queue: str
     _options: Options
+    _has_result: bool
     _values: Dict[str, Any]
     _args: Dict[str, Any]
 
@@ -65,6 +71,7 @@ class Task(Generic[P, R]):
         self._original = original
         self._queue = queue
         self._options = options
+        self._catch_up = False
 
     def __repr__(self) -> str:
         return f"<disqo.Task {self._function.name}>"
@@ -90,10 +97,12 @@ class Task(Generic[P, R]):
         retry: Optional[Duration] = None,
         ttl: Optional[Duration] = None,
         keep: Optional[Duration] = None,
+        catch_up: Optional[bool] = None,
     ) -> SomeTask:
         """Return this task with other options, which are those of Client.add_many. None changes nothing.
 
         at: when the task is due, with a time zone. It takes the place of delay.
+        catch_up: for periodic and schedule. One run makes up for those that were missed while the cluster was down.
         """
         task = copy.copy(self)
         task._queue = self._queue if queue is None else check_name("queue", queue)
@@ -101,13 +110,14 @@ class Task(Generic[P, R]):
             self._options, delay=delay, at=at, unique=unique, unique_for=unique_for, replace=replace,
             max_delay=max_delay, group=group, priority=priority, maxtries=maxtries, backoff=backoff, retry=retry,
             ttl=ttl, keep=keep)
+        task._catch_up = self._catch_up if catch_up is None else check_flag("catch_up", catch_up)
         return task
 
     def enqueue(self, /, *args: P.args, **kwargs: P.kwargs) -> Handle[R]:
         """Add a job that calls the function with these arguments. The broker's errors are those of Client.add."""
         store = self._registry.store
-        values, encoded = self._function.bind(args, kwargs)
-        options = self._keeping_result()
+        values, encoded = self._bind(args, kwargs)
+        options = self._options_for("add")
         job = self._registry.send(
             self._function.name, values, encoded, lambda body: store.add(self._queue, body, options))
         return Handle(store, self._function, job, None if options.get("keep") else self._queue)
@@ -116,30 +126,59 @@ class Task(Generic[P, R]):
         """Enqueue without blocking the event loop. If the caller is cancelled, the task may still be added."""
         return await in_thread(lambda: self.enqueue(*args, **kwargs))
 
-    def enqueue_in(self, cursor: Cursor, /, *args: P.args, **kwargs: P.kwargs) -> None:
-        """Insert the task into the outbox, so that it becomes a job if the cursor's transaction commits.
+    def enqueue_in(self, cursor: Transaction, /, *args: P.args, **kwargs: P.kwargs) -> None:
+        """Insert the task into the outbox, so that it becomes a job if the transaction commits.
 
+        It takes a cursor, a connection of Django or psycopg, or a session or connection of SQLAlchemy.
         There is no handle, because the job has no id yet: give the task a key to find it later.
         """
+        registry = self._registry
         name = self._function.name
-        table = self._registry.outbox
-        options = self._keeping_result()
-        self._registry.send(name, *self._function.bind(args, kwargs),
-                            lambda body: insert(cursor, table, name, self._queue, body, options))
+        values, encoded = self._bind(args, kwargs)
+        options = self._options_for("outbox")
+
+        def add(body: bytes) -> None:
+            insert(cursor, registry.outbox, name, self._queue, body, options, registry.store.is_captured)
+            registry.store.note_outbox(self._queue, body, options, lambda: watch_rollback(cursor))
+
+        registry.send(name, values, encoded, add)
+
+    async def enqueue_in_async(self, transaction: Transaction, /, *args: P.args, **kwargs: P.kwargs) -> None:
+        """Insert the task as enqueue_in does, through SQLAlchemy's async forms, psycopg, asyncpg or aiomysql."""
+        registry = self._registry
+        name = self._function.name
+        values, encoded = self._bind(args, kwargs)
+        options = await in_thread(lambda: self._options_for("outbox")) if self._function.has_result else self._options
+
+        async def add(body: bytes) -> None:
+            store = registry.store
+            await insert_async(transaction, registry.outbox, name, self._queue, body, options, store.is_captured)
+            store.note_outbox(self._queue, body, options, lambda: watch_rollback(transaction))
+
+        await registry.send_async(name, values, encoded, add)
 
     def call(self, /, *args: P.args, **kwargs: P.kwargs) -> Call:
         """Return this task with its arguments, for App.batch. It adds nothing."""
-        return Call(self._function.name, self._queue, self._keeping_result(), *self._function.bind(args, kwargs))
+        function = self._function
+        return Call(function.name, self._queue, self._options, function.has_result, *self._bind(args, kwargs))
+
+    def periodic(self, name: str, when: str, /, *args: P.args, **kwargs: P.kwargs) -> None:
+        """Declare a schedule for this task. Nothing is sent until App.apply, and no middleware runs.
+
+        when: a cron expression, perhaps followed by its time zone, or an interval such as "@every 15m".
+        """
+        schedule = self._schedule(check_name("when", when), args, kwargs)
+        self._registry.declarations.add_schedule(check_name("name", name), schedule)
 
     def schedule(self, name: str, when: str, /, *args: P.args, **kwargs: P.kwargs) -> None:
-        """Let the broker enqueue the task regularly, in place of any schedule with that name. No middleware runs.
+        """Create a schedule now, in place of any with that name. It stays until App.unschedule. See periodic."""
+        self._registry.store.schedule(check_name("name", name), self._schedule(when, args, kwargs))
 
-        when: a cron expression, or an interval such as "@every 15m".
-        """
+    def _schedule(self, when: str, args: Tuple[Any, ...], kwargs: Dict[str, Any]) -> Schedule:
         if "at" in self._options or self._options.get("replace"):
             raise InvalidValue("a schedule can have neither at nor replace")
         body = write_body(self._function.name, self._function.bind(args, kwargs)[1], {})
-        self._registry.store.schedule(check_name("name", name), when, self._queue, body, self._options)
+        return Schedule(when, self._queue, body, self._options, self._catch_up)
 
     def find(self, key: str) -> Optional[Handle[R]]:
         """Return the unfinished job with a key in this task's queue, or None. Tasks of one queue share their keys."""
@@ -154,8 +193,16 @@ class Task(Generic[P, R]):
         """Return the handle for the id of a job of this task. It does not ask the broker."""
         return Handle(self._registry.store, self._function, id)
 
-    def _keeping_result(self) -> Options:
-        return {"keep": _RESULT_TIME, **self._options} if self._function.has_result else self._options
+    def _bind(self, args: Tuple[Any, ...], kwargs: Dict[str, Any]) -> Tuple[Dict[str, Any], Dict[str, Any]]:
+        """Return the arguments for a single job, as Function.bind does."""
+        if self._catch_up:
+            raise InvalidValue(f"cannot enqueue {self._function.name} with catch_up, which is only for schedules")
+        return self._function.bind(args, kwargs)
+
+    def _options_for(self, use: Literal["add", "outbox"]) -> Options:
+        if not self._function.has_result:
+            return self._options
+        return keeping_result(self._registry, self._queue, self._options, use)
 
 
 if TYPE_CHECKING:

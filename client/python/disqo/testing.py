@@ -5,19 +5,34 @@
         assert tasks.enqueued(send_receipt) == [{"order": 7}]
         tasks.run()
 
-Tasks go through the real encoding and middleware. Delays, keys, cancelling, results and batches are imitated.
+Tasks go through the real encoding and middleware. Delays, keys, states, results and batches are imitated.
 Retries, time limits, priorities, groups, TTLs, queue settings, rights, size limits and the runs of schedules are not.
 """
 
 from contextlib import contextmanager
-from typing import Any, Dict, Iterator, List
+from dataclasses import dataclass
+from typing import Any, Dict, Iterator, List, Optional
 
 from ._tasks.memory_store import MemoryStore
 from .app import App
 from .task import Task
 from .task_format import read_body
 
-__all__ = ["Capture", "capture"]
+__all__ = ["Capture", "CapturedJob", "capture"]
+
+
+@dataclass(frozen=True)
+class CapturedJob:
+    """One job of a task. The options are as they were given, and the arguments as a worker reads them."""
+
+    args: Dict[str, Any]
+    queue: str
+    delay: int
+    """In seconds, also if the task was given a time with at."""
+    unique: Optional[str]
+    group: Optional[str]
+    priority: Optional[int]
+    headers: Dict[str, str]
 
 
 class Capture:
@@ -29,11 +44,19 @@ class Capture:
     def enqueued(self, task: "Task[Any, Any]") -> List[Dict[str, Any]]:
         """Return the arguments of each job of a task, the oldest first, as a worker reads them.
 
-        Jobs that have run are included. Those that were cancelled or replaced are not.
+        Jobs that have run are included, and so are those of enqueue_in. Those that were cancelled or replaced are not.
         """
+        return [job.args for job in self.jobs(task)]
+
+    def jobs(self, task: "Task[Any, Any]") -> List[CapturedJob]:
+        """Return the same jobs as enqueued, with their options."""
+        self._store.drop_rolled_back()
         entries = list(self._store.entries.values())
-        bodies = (read_body(entry.body) for entry in entries if not entry.outcome or entry.outcome.status != "gone")
-        return [task._function.read_args(body.args) for body in bodies if body.task == task._function.name]
+        read = ((entry, read_body(entry.body)) for entry in entries if self._store.state(entry.id) != "gone")
+        return [CapturedJob(task._function.read_args(body.args), entry.queue, entry.options["delay"],
+                            entry.options.get("unique") or None, entry.options.get("group") or None,
+                            entry.options.get("priority"), body.headers)
+                for entry, body in read if body.task == task._function.name]
 
     def run(self) -> None:
         """Run all tasks in the order in which they are due, without waiting, and also the tasks that they enqueue.

@@ -1,14 +1,14 @@
 """disqo.testing, which needs no broker."""
 
 import asyncio
-from datetime import timedelta
-from typing import Any, List
+from datetime import datetime, timedelta, timezone
+from typing import Any, Iterator, List
 
 import pytest
 
 import disqo
 from disqo import Counts
-from disqo.testing import capture
+from disqo.testing import CapturedJob, capture
 
 
 class Notes:
@@ -104,3 +104,60 @@ def test_task_can_have_two_names_while_it_is_renamed(notes: Notes) -> None:
     old = notes.app.task(name="old")(notes.note)
     with capture(notes.app):
         assert old.enqueue("a").result() == notes.note.enqueue("a").result() == "a"
+
+
+class Cursor:
+    """Counts the rows."""
+
+    rows = 0
+
+    def execute(self, query: str, parameters: object) -> None:
+        self.rows += 1
+
+
+def test_jobs_have_their_options_also_in_a_transaction() -> None:
+    app = disqo.App(disqo.Client("127.0.0.1:1"))
+    charged: List[int] = []
+
+    @app.on_enqueue
+    def sign(message: disqo.Message) -> Iterator[None]:
+        message.headers["by"] = "ann"
+        yield
+
+    @app.task(queue="payments")
+    def charge(order: int) -> None:
+        charged.append(order)
+
+    cursor = Cursor()
+    with capture(app) as tasks:
+        tomorrow = datetime.now(timezone.utc) + timedelta(days=1)
+        charge.using(at=tomorrow, unique="order:7", group="acme", priority=3).enqueue_in(cursor, 7)
+        charge.enqueue(8)
+        first, second = tasks.jobs(charge)
+        assert 86_300 < first.delay <= 86_400
+        assert first == CapturedJob({"order": 7}, "payments", first.delay, "order:7", "acme", 3, {"by": "ann"})
+        assert second == CapturedJob({"order": 8}, "payments", 0, None, None, None, {"by": "ann"})
+        tasks.run()
+    assert charged == [8, 7] and cursor.rows == 1
+
+
+def test_states_and_awaiting() -> None:
+    app = disqo.App(disqo.Client("127.0.0.1:1"))
+
+    @app.task
+    def look() -> str:
+        return look.handle(disqo.current_task().job.id).state()
+
+    @app.declare(queue="invoices")
+    def render(order: int) -> str: ...
+
+    with capture(app) as tasks:
+        handles = [look.enqueue(), look.using(delay=5).enqueue(), look.enqueue(), render.enqueue(7)]
+        handles[2].cancel()
+        assert [handle.state() for handle in handles] == ["queued", "delayed", "gone", "queued"]
+        assert asyncio.run(asyncio.wait_for(handles[0], 60)) == "running"
+        tasks.run()
+        assert [handle.state() for handle in handles] == ["done", "done", "gone", "queued"]
+        assert tasks.enqueued(render) == [{"order": 7}]
+        with pytest.raises(disqo.DisqoError, match="another program"):
+            handles[3].result()

@@ -31,13 +31,15 @@ OPENTELEMETRY = SimpleNamespace(
 @pytest.mark.usefixtures("quick_stop")
 def test_examples(broker: Broker, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setitem(sys.modules, "opentelemetry", OPENTELEMETRY)
-    page = (Path(__file__).parents[1] / "TASKS.md").read_text().replace("127.0.0.1:7711", broker.address)
+    monkeypatch.setenv("DISQO_URL", f"disqo://{broker.address}")
+    page = (Path(__file__).parents[1] / "TASKS.md").read_text()
     first, *others = re.findall(r"```python\n(.*?)```", page, re.DOTALL)
     names: Dict[str, Any] = {}
     exec(first, names)
     with serving(names["app"], ["default", "mail"]):
         for example in others:
             exec(example, names)
+        assert names["app"].apply() == [] and len(broker.run("SCHEDULES")) == 2
         traced = names["app"].task(name="traced")(lambda: span.get())
         with start_as_current_span("request", ""):
             assert traced.enqueue().result(60) == "/request/traced"

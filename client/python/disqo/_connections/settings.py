@@ -1,6 +1,7 @@
 """What QSET has set for queues, as far as a client must know it."""
 
 import functools
+import threading
 import time
 from typing import Any, Callable, Dict, Iterable, List, Tuple, Union
 
@@ -12,6 +13,7 @@ _FRESH_TIME = 5.0  # seconds for which a reply is used
 _REFUSAL_TIME = 60.0  # seconds for which QGET is not repeated after a refusal
 _GRACE_TIME = 55.0  # seconds after those, in which an add uses the old reply and asks for a new one in the same write
 _QUEUES_MAX = 1000
+_PATIENCE = 0.25  # seconds for which a caller who does not need the broker waits for it
 
 Queue = Union[str, bytes]
 
@@ -22,6 +24,7 @@ class Settings:
     def __init__(self, ask: Callable[[Queue], Any]) -> None:
         self._ask = ask
         self._known: Dict[Queue, Tuple[float, Dict[str, Any]]] = {}  # with the time.monotonic() when they are old
+        self._ask_again_at: Dict[Queue, float] = {}  # see without_broker
 
     def of(self, queue: Queue) -> Dict[str, Any]:
         """Return the settings of a queue.
@@ -42,6 +45,26 @@ class Settings:
         """Return settings that may be a minute old. The add must take refresh() along."""
         until, settings = self._known.get(queue, (0.0, {}))
         return settings if until and time.monotonic() < until + _GRACE_TIME else self.of(queue)
+
+    def without_broker(self, queue: Queue) -> Dict[str, Any]:
+        """Return the last known settings to a caller that must work while the cluster is down.
+
+        Once a minute, a thread asks for new ones. The caller waits for it only a moment.
+        """
+        now = time.monotonic()
+        if self._ask_again_at.get(queue, 0.0) <= now:
+            if len(self._ask_again_at) >= _QUEUES_MAX:
+                self._ask_again_at = {}
+            asker = threading.Thread(target=self.of, args=[queue], name="disqo-settings", daemon=True)
+            asker.start()
+            asker.join(_PATIENCE)
+            self._ask_again_at[queue] = now + _REFUSAL_TIME
+        return self._known.get(queue, (0.0, {}))[1]
+
+    def forget(self) -> None:
+        """Ask again at the next use, because the settings have changed."""
+        self._known = {}
+        self._ask_again_at = {}
 
     def refresh(self, queues: Iterable[Any]) -> List[Aside]:
         """Return a QGET for each of these queues whose settings are known but old."""

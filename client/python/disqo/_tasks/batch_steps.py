@@ -116,8 +116,9 @@ class Delivery:
         commands: List[Command] = []
         for part in parts:
             options = part.job_options()
-            options["keep"] = max(options.get("keep", 0), KEEP_TIME)
-            if "maxtries" not in options and not self._client.settings(part.queue).get("maxtries"):
+            settings = {} if {"keep", "maxtries"} <= options.keys() else self._client.settings(part.queue)
+            options["keep"] = max(options.get("keep", settings.get("keep", 0)), KEEP_TIME)
+            if "maxtries" not in options and not settings.get("maxtries"):
                 options["maxtries"] = _USUAL_TRIES
             bodies = {str(number): body for number, body in enumerate(part.bodies, part.first)}
             commands += self._commands(part.queue, options, bodies)

@@ -3,14 +3,15 @@
 import asyncio
 import contextvars
 import heapq
-import inspect
 import itertools
+import math
 import threading
 from concurrent.futures import ThreadPoolExecutor
 from dataclasses import dataclass, field
-from typing import Any, Dict, List, Optional, Set, Tuple, Union
+from typing import Any, Callable, Dict, List, Optional, Set, Tuple, Union, cast
 
 from .._connections.keys import key_options
+from .._worker.handlers import is_unfinished
 from .._worker.progress import encode
 from .._worker.reasons import describe
 from ..errors import DisqoError, InvalidValue, UnreadableTask
@@ -18,8 +19,10 @@ from ..results import Outcome, result_option
 from ..task_format import COUNTS, Counts, read_body, to_json, with_counts
 from ..worker import Job, Postpone
 from .batch_state import BATCH_TASK, Part, read_state
+from .declarations import Declarations, Schedule
 from .options import Options, for_now
 from .registry import Registry
+from .store import TaskState
 
 _RUNS_MAX = 25_000  # in one call. The largest batch fits twice.
 _GONE = Outcome("gone")
@@ -32,8 +35,11 @@ class Entry:
     id: str
     queue: str
     body: bytes
+    options: Options  # with the delay in whole seconds, and without "at"
     created: float
     reserved_until: float  # for its key, even if it has ended
+    due: float = 0.0
+    is_postponed: bool = False
     outcome: Optional[Outcome] = None
     delivery: Optional[Job] = None  # while it runs
     progress: Optional[str] = None
@@ -70,7 +76,7 @@ def _complete(value: Any, _: object) -> Any:
     async def wait() -> Any:
         return await value
 
-    if not inspect.isawaitable(value):
+    if not is_unfinished(value):
         return value
     context = contextvars.copy_context()
     with ThreadPoolExecutor(1) as thread:
@@ -79,6 +85,8 @@ def _complete(value: Any, _: object) -> Any:
 
 class MemoryStore:
     """A Store that runs its tasks when it is told to. Any thread may add tasks, but only one runs them."""
+
+    is_captured = True
 
     def __init__(self, registry: Registry) -> None:
         self.entries: Dict[str, Entry] = {}
@@ -90,12 +98,15 @@ class MemoryStore:
         self._keys: Dict[Tuple[str, str], Entry] = {}
         self._batches: Dict[str, _Batch] = {}
         self._schedules: Set[str] = set()
+        self._rows: Dict[str, Callable[[], bool]] = {}  # whether the rows of these jobs have been rolled back
 
     def add(self, queue: str, body: bytes, options: Options) -> str:
         key = options.get("unique") or None
         replace = options.get("replace", False)
         key_options(key, options.get("unique_for"), replace, options.get("max_delay"))  # refuses what a client does
         with self._lock:
+            if key:
+                self.drop_rolled_back()
             old = self._keys.get((queue, key or ""))
             is_taken = old is not None and (old.is_unfinished() or self._now < old.reserved_until)
             if old and is_taken and not replace:
@@ -115,24 +126,44 @@ class MemoryStore:
                 self._queue(entry, due)
             return entry.id
 
+    def note_outbox(self, queue: str, body: bytes, options: Options, watch: Callable[[], Callable[[], bool]]) -> None:
+        with self._lock:
+            known = len(self.entries)
+            job = self.add(queue, body, options)
+            if len(self.entries) > known:
+                self._rows[job] = watch()
+
+    def drop_rolled_back(self) -> None:
+        """Cancel the tasks whose rows have left the outbox with a rollback."""
+        with self._lock:
+            for job in [job for job, is_rolled_back in self._rows.items() if is_rolled_back()]:
+                self.cancel(job)
+                del self._rows[job]
+
     def _new(self, queue: str, body: bytes, options: Options) -> Entry:
-        entry = Entry(f"test-{len(self.entries) + 1}", queue, body, self._now, self._now + options.get("unique_for", 0))
+        options = for_now(options)
+        entry = Entry(f"test-{len(self.entries) + 1}", queue, body,
+                      {**options, "delay": math.ceil(options.get("delay", 0))}, self._now,
+                      self._now + options.get("unique_for", 0))
         self.entries[entry.id] = entry
         return entry
 
     def _queue(self, entry: Entry, due: float) -> None:
-        with self._lock:
-            heapq.heappush(self._due, (due, next(self._order), entry))
+        entry.due = due
+        if read_body(entry.body).task not in self._registry.foreign:
+            with self._lock:
+                heapq.heappush(self._due, (due, next(self._order), entry))
 
     def _start_batch(self, entry: Entry, due: float) -> None:
         state = read_state(read_body(entry.body).args)
         batch = self._batches[entry.id] = _Batch(entry, state.then)
+        entry.due = due
         for part in state.parts:
             options = for_now(part.job_options())
             start = max(due, self._now + options["delay"]) if "at" in part.job_options() else (
                 due + options.get("delay", 0))
             for body in part.bodies:
-                task = self._new(part.queue, body.encode(), {})
+                task = self._new(part.queue, body.encode(), options)
                 task.batch = batch
                 batch.tasks.append(task)
                 self._queue(task, start)
@@ -165,6 +196,8 @@ class MemoryStore:
         with self._lock:
             while self._due:
                 due, _, entry = heapq.heappop(self._due)
+                if entry.id in self._rows and self._rows.pop(entry.id)():
+                    self.cancel(entry.id)
                 if entry.outcome is None:
                     self._now = max(self._now, due)
                     return entry
@@ -179,6 +212,7 @@ class MemoryStore:
         try:
             self._registry.run(job, read_body(entry.body), _complete)
         except Postpone as e:
+            entry.is_postponed = True
             self._queue(entry, self._now + max(0, e.seconds))
         except Exception as e:
             is_cancelled = entry.outcome is not None
@@ -201,6 +235,7 @@ class MemoryStore:
     def find(self, queue: str, key: str) -> Optional[str]:
         if not key:
             raise InvalidValue(f"a key is a text of at least one byte, not {key!r}")
+        self.drop_rolled_back()
         entry = self._keys.get((queue, key))
         return entry.id if entry and entry.is_unfinished() else None
 
@@ -223,17 +258,37 @@ class MemoryStore:
             return _GONE
         self.run(until=entry)
         if entry.outcome is None:
-            raise DisqoError(f"job {job} cannot end, because it waits for the task that waits for it")
+            raise DisqoError(f"job {job} cannot end, because it waits for a task that another program runs, "
+                             "or for the task that waits for it")
         return entry.outcome
 
     def progress(self, job: str) -> Optional[str]:
         return self.entries[job].progress if job in self.entries else None
 
-    def keeps(self, queue: str) -> bool:
-        return False
+    async def wait_async(self, job: str) -> Outcome:
+        return self.wait(job, None)
 
-    def schedule(self, name: str, when: str, queue: str, body: bytes, options: Options) -> None:
+    def state(self, job: str) -> TaskState:
+        entry = self.entries.get(job)
+        if entry is None:
+            return "gone"
+        if entry.outcome:
+            return cast(TaskState, entry.outcome.status)
+        if entry.delivery or (job in self._batches and self._batches[job].statuses):
+            return "running"
+        if entry.due <= self._now:
+            return "queued"
+        return "retrying" if entry.is_postponed else "delayed"
+
+    def keep_of(self, queue: str, use: str = "wait") -> int:
+        return self._registry.declarations.keep_of(queue)
+
+    def schedule(self, name: str, schedule: Schedule) -> None:
         self._schedules.add(name)
+
+    def apply(self, declarations: Declarations, app: str) -> List[str]:
+        self._schedules.update(declarations.schedules)
+        return []
 
     def unschedule(self, name: str) -> bool:
         existed = name in self._schedules

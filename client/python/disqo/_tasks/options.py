@@ -59,6 +59,13 @@ def check_name(name: str, value: Any) -> str:
     return _text(name, value)
 
 
+def check_flag(name: str, value: Any, advice: str = "") -> bool:
+    """Return a value that is True or False."""
+    if not isinstance(value, bool):
+        raise InvalidType(f"{name} is True or False, not {value!r}{advice}")
+    return value
+
+
 def _whole_seconds(name: str, value: Any) -> int:
     return math.ceil(check_duration(name, value))
 
@@ -99,14 +106,12 @@ def _number(name: str, value: Any) -> int:
     return int(value)
 
 
-def _flag(name: str, value: Any) -> bool:
-    if not isinstance(value, bool):
-        raise InvalidType(f"{name} is True or False, not {value!r}: give the key as unique")
-    return value
+def _replace(name: str, value: Any) -> bool:
+    return check_flag(name, value, ": give the key as unique")
 
 
 _CHECKS = {
     "delay": _whole_seconds, "at": _time, "retry": _retry, "ttl": _whole_seconds, "keep": _whole_seconds,
     "priority": _number, "maxtries": _number, "backoff": _backoff, "group": _text,
-    "unique": _text, "unique_for": _whole_seconds, "replace": _flag, "max_delay": _whole_seconds,
+    "unique": _text, "unique_for": _whole_seconds, "replace": _replace, "max_delay": _whole_seconds,
 }

@@ -1,7 +1,7 @@
 """The functions and middleware of an app, and how a task passes through them."""
 
 import functools
-from typing import Any, Callable, ContextManager, Dict, List, Sequence, TypeVar
+from typing import Any, Awaitable, Callable, ContextManager, Dict, List, Sequence, Set, TypeVar
 
 from .._worker.job_log import with_task
 from ..errors import UnreadableTask
@@ -9,6 +9,7 @@ from ..job import Job
 from ..results import drop_result
 from ..task_context import RunningTask, running
 from ..task_format import Body, Message, write_body
+from .declarations import Declarations
 from .function import Function
 from .store import Store
 
@@ -29,6 +30,19 @@ def _around(middleware: Sequence[Middleware], message: Message, work: Callable[[
     raise hidden
 
 
+async def _around_async(middleware: Sequence[Middleware], message: Message, work: Callable[[], Awaitable[T]]) -> T:
+    """Await work as _around calls it."""
+    if not middleware:
+        return await work()
+    with middleware[0](message):
+        try:
+            return await _around_async(middleware[1:], message, work)
+        except BaseException as e:
+            hidden = e
+            raise
+    raise hidden
+
+
 class Registry:
     """What an App shares with its tasks and workers."""
 
@@ -36,6 +50,8 @@ class Registry:
         self.store = store
         self.outbox = outbox  # the name of the table
         self.functions: Dict[str, Function] = {}
+        self.foreign: Set[str] = set()  # the names of the tasks that other programs run
+        self.declarations = Declarations()
         self.on_enqueue: List[Middleware] = []
         self.on_run: List[Middleware] = []
         self.on_dead: List[Callable[[Message, BaseException], object]] = []
@@ -48,6 +64,12 @@ class Registry:
             return add(write_body(name, args, {}))
         message = Message(name, dict(values), {})
         return _around(self.on_enqueue, message, lambda: add(write_body(name, args, message.headers)))
+
+    async def send_async(self, name: str, values: Dict[str, Any], args: Dict[str, Any],
+                         add: Callable[[bytes], Awaitable[T]]) -> T:
+        """Await add as send calls it."""
+        message = Message(name, dict(values), {})
+        return await _around_async(self.on_enqueue, message, lambda: add(write_body(name, args, message.headers)))
 
     def run(self, job: Job, body: Body, complete: Callable[[Any, object], object]) -> None:
         """Call a task's function inside the middleware, and set the job's result.

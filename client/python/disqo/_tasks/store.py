@@ -1,22 +1,31 @@
 """Where an app's tasks go: to a broker, or in a unit test to disqo.testing."""
 
-from typing import Optional, Protocol
+from typing import Any, Callable, Dict, List, Literal, Optional, Protocol
 
 from .._connections.keys import cancel
 from ..client import Client
-from ..errors import InvalidValue, own_errors
+from ..errors import InvalidValue, UnreadableTask, own_errors
 from ..results import Outcome
 from ..task_format import Counts, read_body
 from .batch_state import BATCH_TASK, State, read_state
 from .batch_steps import count_ended
+from .declarations import Declarations, Schedule, send_schedule
+from .offload import in_turns
 from .options import Options, for_now
 
-_COPY_TIME_MS = 5000  # for which the broker tries to get the copies of a scheduled job
+TaskState = Literal["queued", "delayed", "running", "retrying", "done", "dead", "gone"]
+
 _CANCEL_MAX = 500  # ids in one command
+_STATES: Dict[bytes, TaskState] = {
+    b"wait-repl": "queued", b"queued": "queued", b"delayed": "delayed", b"active": "running", b"dead": "dead"}
+_OUTCOMES: Dict[bytes, TaskState] = {b"done": "done", b"failed": "dead"}
 
 
 class Store(Protocol):
     """The methods without a description are those of Client."""
+
+    is_captured: bool
+    """Whether this is the store of a unit test."""
 
     def add(self, queue: str, body: bytes, options: Options) -> str:
         ...
@@ -36,11 +45,23 @@ class Store(Protocol):
     def progress(self, job: str) -> Optional[str]:
         ...
 
-    def keeps(self, queue: str) -> bool:
-        """Whether a queue's settings keep its finished jobs."""
+    async def wait_async(self, job: str) -> Outcome:
+        """Wait without a timeout, and without blocking the event loop."""
 
-    def schedule(self, name: str, when: str, queue: str, body: bytes, options: Options) -> None:
+    def state(self, job: str) -> TaskState:
+        """Return the state of a task or a batch."""
+
+    def keep_of(self, queue: str, use: Literal["wait", "add", "outbox"] = "wait") -> int:
+        """Return a queue's KEEP, or 0. For an add, it may be a minute old. An outbox does not depend on the broker."""
+
+    def note_outbox(self, queue: str, body: bytes, options: Options, watch: Callable[[], Callable[[], bool]]) -> None:
+        """Learn of a row in the outbox. watch returns a function that says whether the row was rolled back."""
+
+    def schedule(self, name: str, schedule: Schedule) -> None:
         """Create or replace a schedule."""
+
+    def apply(self, declarations: Declarations, app: str) -> List[str]:
+        """Apply the declarations of an app, and return the names of the schedules that were removed."""
 
     def unschedule(self, name: str) -> bool:
         """Delete a schedule, and return whether it existed."""
@@ -54,6 +75,8 @@ class Store(Protocol):
 
 class BrokerStore:
     """The Store of a real broker."""
+
+    is_captured = False
 
     def __init__(self, client: Client) -> None:
         self._client = client
@@ -76,14 +99,32 @@ class BrokerStore:
     def progress(self, job: str) -> Optional[str]:
         return self._client.progress(job)
 
-    def keeps(self, queue: str) -> bool:
-        return bool(self._client.settings(queue).get("keep"))
+    async def wait_async(self, job: str) -> Outcome:
+        return await in_turns(lambda seconds: self._client.wait(job, seconds))
 
-    def schedule(self, name: str, when: str, queue: str, body: bytes, options: Options) -> None:
-        if options.get("delay"):
-            self._client.settings(queue)  # a schedule keeps its TTL, so that must not come from old settings
-        words = self._client._job_options(queue, **options)
-        self._client.execute("SCHEDULE", name, when, queue, body, _COPY_TIME_MS, *words)
+    @own_errors()
+    def state(self, job: str) -> TaskState:
+        shown = self._client._show_at_owner(job)
+        if shown.get("state") not in _STATES:
+            return _OUTCOMES.get(shown.get("outcome", b""), "gone")
+        state = _STATES[shown["state"]]
+        if state in ("queued", "delayed") and _is_batch_under_way(shown):
+            return "running"
+        return "retrying" if state == "delayed" and shown.get("backing-off") else state
+
+    def keep_of(self, queue: str, use: Literal["wait", "add", "outbox"] = "wait") -> int:
+        settings = self._client._settings
+        read = {"wait": settings.of, "add": settings.for_add, "outbox": settings.without_broker}[use]
+        return int(read(queue).get("keep", 0))
+
+    def note_outbox(self, queue: str, body: bytes, options: Options, watch: Callable[[], Callable[[], bool]]) -> None:
+        """The relay takes it from there."""
+
+    def schedule(self, name: str, schedule: Schedule) -> None:
+        send_schedule(self._client, name, schedule)
+
+    def apply(self, declarations: Declarations, app: str) -> List[str]:
+        return declarations.apply(self._client, app)
 
     def unschedule(self, name: str) -> bool:
         return bool(self._client.execute("UNSCHEDULE", name))
@@ -113,3 +154,12 @@ class BrokerStore:
         if body.task != BATCH_TASK:
             raise InvalidValue(f"job {job} is not a batch, but the task {body.task}")
         return read_state(body.args)
+
+
+def _is_batch_under_way(shown: Dict[str, Any]) -> bool:
+    """A batch postpones itself between two looks at its tasks."""
+    try:
+        body = read_body(shown["body"])
+    except UnreadableTask:
+        return False
+    return body.task == BATCH_TASK and bool(body.args.get("changed"))

@@ -34,6 +34,15 @@ def waiting_for(job: str) -> Iterator[None]:
         jobs.remove(job)
 
 
+class Receipt:
+    """Can be awaited, but stands for another job. A handler that returns one has finished."""
+
+
+def is_unfinished(value: object) -> bool:
+    """Return whether a handler has returned work that must be awaited."""
+    return inspect.isawaitable(value) and not isinstance(value, Receipt)
+
+
 class Cancellation(threading.Event):
     """An event that knows whether anybody has seen it set. A handler that returns after that has not finished."""
 
@@ -118,7 +127,7 @@ class Runner:
         previous = None
         while value is not previous:  # some objects return themselves when they are awaited
             previous = value
-            if inspect.isawaitable(value):
+            if is_unfinished(value):
                 loop = value.get_loop() if asyncio.isfuture(value) else self._own_loop()
                 if loop is not self._loop and not loop.is_running():
                     value = loop.run_until_complete(value)

@@ -37,6 +37,7 @@ def function(name, f):
         if p.arg != "self":
             place = f"position {i}" if p in positional else "keyword"
             takes = text(p.annotation).replace("Duration", "float")  # a Duration is a float or a timedelta
+            takes = takes.replace("Transaction", "Cursor")  # a Transaction is a cursor, a connection or a session
             note(f"{name} {p.arg}", f"{place}, {takes}" + (f" = {text(default)}" if default else ""))
     for stars, p in ("*", a.vararg), ("**", a.kwarg):
         if p:
