@@ -1,1 +1,1 @@
-"""The command python -m disqo. run.py runs one worker, and supervisor.py runs several processes."""
+"""The commands that run a worker. Read start.py first: run.py runs one worker, and supervisor.py several."""

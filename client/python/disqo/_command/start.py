@@ -1,0 +1,45 @@
+"""What a command does after it has read its arguments. The functions return its exit status."""
+
+import argparse
+import sys
+from typing import Callable, List
+
+from ..app import App
+from ..errors import DisqoError
+from .flags import check_flags, wants_supervisor
+from .run import run_worker
+from .supervised import Link
+from .supervisor import supervise
+
+
+def start_worker(args: argparse.Namespace, load: Callable[[], App], exits: bool) -> int:
+    """Run a worker, or a supervisor that runs this process's command again and never calls load.
+
+    exits says that the process ends next, if need be by force. A wrong argument raises UsageError.
+    """
+    check_flags(args)
+    link = Link.inherited(args)
+    if link is None and wants_supervisor(args):
+        return supervise(_own_command(), args)
+    app = link.load(load) if link else load()
+    return run_worker(app, args, link, exits=exits or link is not None)
+
+
+def _own_command() -> List[str]:
+    """Return the words that have started this process. Python knows its own flags since version 3.10."""
+    module = getattr(sys.modules["__main__"], "__spec__", None)
+    program = ["-m", module.name] if module else sys.argv[:1]
+    return [sys.executable, *getattr(sys, "orig_argv", ["python", *program, *sys.argv[1:]])[1:]]
+
+
+def apply_declarations(app: App, say: Callable[[str], object], complain: Callable[[str], object]) -> int:
+    """Apply an app's schedules and queue settings, and say what that has done."""
+    try:
+        removed = app.apply()
+    except DisqoError as e:
+        complain(f"cannot apply the declarations: {e}")
+        return 1
+    say(f"queues set: {', '.join(app._declarations.queues) or 'none'}")
+    say(f"schedules set: {', '.join(app._declarations.schedules) or 'none'}")
+    say(f"schedules removed: {', '.join(removed) or 'none'}")
+    return 0
