@@ -61,10 +61,13 @@ export interface ScheduleOptions extends Omit<AddOptions, 'at' | 'replace' | 'ma
 }
 
 const DEFAULT_TIMEOUT = 5;
-const COUNT_MAX = 65_535;
-const positiveSpan = seconds(0.001, UINT32_MAX);
+/** @internal */
+export const COUNT_MAX = 65_535;
+/** @internal */
+export const positiveSpan = seconds(0.001, UINT32_MAX);
 
-const backoff: Check = (value, name) => {
+/** @internal */
+export const backoff: Check = (value, name) => {
   if (!Array.isArray(value) || value.length !== 2) {
     throw new TypeError(`${name} must be [first, longest], in seconds`);
   }

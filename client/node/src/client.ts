@@ -4,7 +4,7 @@ import { AddOptions, checkScheduleOptions, extraLifeOf, ScheduleOptions, wordsOf
 import { abortSignal, bytes, Check, checkOptions, flag, must, seconds, text, word } from './checks';
 import { parseAddress } from './dialer';
 import { failover, REPEATABLE } from './failover';
-import { fieldsOf } from './fields';
+import { Fields, fieldsOf } from './fields';
 import * as keys from './keys';
 import { guardedLog, Log, logger } from './log';
 import { Nodes } from './nodes';
@@ -12,10 +12,13 @@ import { Producer } from './producer';
 import { ttlOf } from './queue-settings';
 import type { Reply } from './resp';
 import { ANSWER_MS } from './time';
+import { withUrl } from './url';
 import { sendAlone, Waiting } from './waiting';
 
 /** An empty string counts as not set. */
 export interface ClientOptions {
+  /** The nodes, login and TLS, as in "disqos://app:s3cret@10.0.0.1,10.0.0.2?ssl_ca_certs=ca.pem". The other options override their part of it. */
+  url?: string;
   /** Some nodes of the cluster, as "host:port". The default is 127.0.0.1:7711. */
   addresses?: readonly string[];
   /** Leave it out if the broker has only `requirepass`. */
@@ -51,6 +54,7 @@ export interface Outcome {
 }
 
 const CHECKS: Record<keyof ClientOptions, Check> = {
+  url: text,
   addresses: must('an array of strings', (value) => Array.isArray(value) && value.every((item) => typeof item === 'string')),
   username: text,
   password: text,
@@ -82,12 +86,18 @@ export class Client {
 
   constructor(options: ClientOptions = {}) {
     checkOptions(options, CHECKS);
-    const given = options.addresses?.filter((address) => address.trim() !== '') ?? [];
-    const addresses = (given.length > 0 ? given : ['127.0.0.1']).map(parseAddress);
+    const settings = withUrl(options);
+    const addresses = settings.addresses.map(parseAddress);
     this.log = guardedLog(options.log ?? console);
-    this.nodes = new Nodes(addresses, options, { discovers: options.discover ?? true, spreads: options.spread ?? false }, this.log);
+    this.nodes = new Nodes(addresses, settings, { discovers: settings.discover ?? true, spreads: settings.spread ?? false }, this.log);
     this.producer = new Producer(this.nodes);
     this.waiting = new Waiting(this.nodes);
+  }
+
+  /** Returns a client for the URL in the environment variable DISQO_URL. If that is unset or empty, the broker is at 127.0.0.1:7711. */
+  static fromEnv(options: Omit<ClientOptions, 'url'> = {}): Client {
+    checkOptions(options, { ...CHECKS, url: must('left out, because fromEnv reads DISQO_URL', () => false) });
+    return new Client({ ...options, url: process.env.DISQO_URL });
   }
 
   /**
@@ -141,10 +151,15 @@ export class Client {
 
   /** Returns the fields of SHOW FULL by their names, or null if no node has the job. `body` and `result` are Buffers, other texts strings. */
   async show(id: string): Promise<Record<string, Reply | undefined> | null> {
+    const shown = await this.showAny(id);
+    return shown?.state === 'acked' ? null : shown; // it has ended, but stays while a holder is down
+  }
+
+  /** @internal Works like `show`, but also for a job whose holders are being told of its end. */
+  async showAny(id: string): Promise<Fields | null> {
     word(id, 'the ID');
     const reply = await this.execute('SHOW', id, 'FULL', 'CLUSTER');
-    const shown = reply === null ? null : fieldsOf(reply);
-    return shown?.state === 'acked' ? null : shown; // it has ended, but stays while a holder is down
+    return reply === null ? null : fieldsOf(reply);
   }
 
   /**

@@ -31,7 +31,7 @@ export function parseAddress(text: string): Address {
   const match = /^(?:\[([^\]]+)\]|([^\s:/@[\]]+))(?::(\d+))?$/.exec(text.trim());
   const port = Number(match?.[3] ?? DEFAULT_PORT);
   if (!match || port < 1 || port > 65_535) {
-    throw new TypeError('an address must look like "host:7711" or "[::1]:7711"'); // the text could be a URL with a password
+    throw new TypeError('an address must look like "host:7711" or "[::1]:7711"; a URL belongs in the option url'); // it may have a password
   }
   return { host: match[1] ?? match[2], port };
 }

@@ -60,6 +60,11 @@ export class QueueSettings {
     return this.awaited.get(queue);
   }
 
+  /** Drops what is known, because this client has changed settings. */
+  forget(): void {
+    this.known.clear();
+  }
+
   /** It never rejects. */
   private async ask(queue: string, earlier: Entry | undefined): Lookup {
     try {

@@ -1,12 +1,33 @@
 // The compiler checks the arguments and results of tasks.
-import { App, capture, Client } from 'disqo';
+import { App, Capture, capture, Client, EnqueueOptions, TaskState } from 'disqo';
 
 interface Receipt {
   order: number;
 }
 
-const app = new App(new Client());
+const app = new App(Client.fromEnv({ log: console }), { name: 'shop' });
 const send = app.task('send', async ({ order }: Receipt, { counts }) => `${order} ${counts?.done}`, { keep: 60 });
+
+const refund = app.task('refund', async ({ order }: Receipt & { note?: string }) => order, { required: ['order'] });
+// @ts-expect-error There is no such argument.
+app.task('renamed', async ({ order }: Receipt) => order, { required: ['orderId'] });
+// @ts-expect-error Nor here.
+app.declare<Receipt>('foreign', { required: ['orderId'] });
+
+refund.periodic('nightly', '@daily', { order: 7, note: 'again' }, { catchUp: true });
+// @ts-expect-error Only a schedule catches up.
+refund.call({ order: 7 }, { catchUp: true });
+app.queue('mail:*', { rate: [50, 1], groupActive: 2, onExpire: 'dead' });
+// @ts-expect-error A rate has two numbers.
+app.queue('mail', { rate: 50 });
+export const removed: Promise<string[]> = app.apply();
+export const states: Promise<TaskState>[] = [send.handle('id').state(), app.batchHandle('id').state()];
+export const order: number = capture(app).jobs(send)[0].args.order;
+
+// Code for version 0.6 has its own stand-in for a Capture, and its own variables for options.
+export const standIn: Capture = { enqueued: () => [], run: async () => undefined, restore: () => undefined };
+declare const options: EnqueueOptions;
+export const scheduling = app.declare<Receipt>('older', options).schedule('older', '@daily', { order: 7 }, options);
 
 export async function use(): Promise<string> {
   // @ts-expect-error The order is a number.

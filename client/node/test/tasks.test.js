@@ -52,6 +52,66 @@ test('a task that the worker cannot run uses up no try', async (t) => {
   assert.equal(await handle.result(), 'ran');
 });
 
+test('a result arrives with its large integers, and with its dates as strings', async (t) => {
+  const { app, work } = await startApp(t);
+  const at = '1970-01-01T00:00:00.000Z';
+  const cases = [
+    [{ id: 2n ** 60n, at: new Date(0) }, { id: 2n ** 60n, at }],
+    [[{ rows: [new Date(0), -(10n ** 30n), NaN], skipped() {} }], [{ rows: [at, -(10n ** 30n), null] }]],
+    [{ toJSON: () => ({ id: 2n ** 60n, at: new Date(0) }) }, { id: 2n ** 60n, at }],
+    [2n ** 64n, 2n ** 64n],
+  ];
+  const task = app.task('result', ({ n }) => cases[n][0], { queue: 'q', keep: 60 });
+  const check = async () => {
+    for (const [n, [, arrived]] of cases.entries()) {
+      assert.deepEqual(await (await task.enqueue({ n })).result(), arrived);
+    }
+  };
+  work();
+  await check();
+  capture(app);
+  await check();
+});
+
+test('a task without a required argument is neither enqueued nor run', async (t) => {
+  const { app, client, work } = await startApp(t);
+  const ran = [];
+  const task = app.task('refund', (args) => void ran.push(args), { queue: 'q', keep: 60, required: ['order'] });
+  const refused = { name: 'TypeError', message: 'the task refund requires the argument order' };
+  await assert.rejects(task.enqueue({ order: undefined }), refused);
+  await assert.rejects(task.enqueueIn({ postgres: { query: assert.fail } }, {}), refused);
+  await assert.rejects(task.schedule('s', '@daily', {}), refused);
+  assert.throws(() => task.periodic('s', '@daily', {}), refused);
+  assert.throws(() => task.call(Object.create({ order: 7 })), refused);
+  await assert.rejects(app.declare('foreign', { required: ['order'] }).enqueue({}), /requires the argument order/);
+  assert.throws(() => app.task('wrong', () => undefined, { required: 'order' }), /required must be an array/);
+  work();
+  const id = await client.add('q', '{"task":"refund","args":{"orderId":7}}', { maxTries: 1 });
+  assert.match(await until('the job has a reason', async () => (await client.show(id)).reason), /arguments of refund: order is missing/);
+  assert.equal((await client.show(id)).tries, 0);
+  await (await task.enqueue({ order: null })).result();
+  assert.deepEqual(ran, [{ order: null }]);
+});
+
+test('the KEEP of a queue counts for results, and a batch does not shorten it', async (t) => {
+  const { app, client, work } = await startApp(t);
+  const [day, week] = [86400, 7 * 86400];
+  await client.execute('QSET', 'q', 'KEEP', week);
+  await client.execute('QSET', 'short', 'KEEP', 60);
+  const task = app.task('task', () => 'kept', { queue: 'q' });
+  const calls = [{}, { keep: 60 }, { keep: 2 * week }, { queue: 'short' }].map((options) => task.call({}, { ...options, delay: 3600 }));
+  const batch = await app.batch(calls, task.call({}));
+  work();
+  const keepOf = async (id) => (await client.show(id)).keep;
+  const added = ['q', 'q', 'q', 'short'].map((queue, n) => until('the task is added', () => client.find(queue, `${batch.id}:${n}`)).then(keepOf));
+  assert.deepEqual(await Promise.all([keepOf(batch.id), ...added]), [week, week, day, 2 * week, day]);
+  assert.equal(await keepOf((await app.batch([], task.call({}), { queue: 'short' })).id), day);
+  assert.equal(await (await task.enqueue({})).result(), 'kept');
+  for (const options of [{ keep: 0 }, { queue: 'plain' }]) {
+    await assert.rejects((await task.enqueue({}, options)).result(), /option keep/);
+  }
+});
+
 test('a task has its own time limit', async (t) => {
   const { app, work } = await startApp(t);
   const hang = app.task('hang', (_, { signal }) => new Promise((resolve) => signal.addEventListener('abort', resolve)),
@@ -103,6 +163,32 @@ test('mistakes are refused', async () => {
   await assert.rejects(app.batch([], task.call({}), { maxTries: 1 }), /no option maxTries/);
   app.onEnqueue(() => undefined);
   await assert.rejects(task.enqueue({}), /has not called next/);
+});
+
+test('capture lists each job with its options, also those of a transaction', async () => {
+  const app = new App(new Client(), { name: 'shop' });
+  const tasks = capture(app);
+  const mail = app.task('mail', ({ to }) => to, { queue: 'mail' });
+  const other = app.task('other', () => undefined);
+  app.onEnqueue((message, next) => {
+    message.headers.from = 'test';
+    return next();
+  });
+  const statements = [];
+  await mail.enqueueIn({ postgres: { query: async (text) => statements.push(text) } }, { to: 'ann' }, { delay: 60, unique: 'k', group: 'g', priority: 0 });
+  await assert.rejects(mail.enqueueIn({ mysql: { query: () => Promise.reject(new Error('no table')) } }, { to: 'nobody' }), /no table/);
+  await other.enqueue({}, { at: new Date(Date.now() + 3600000) });
+  await app.batch([mail.call({ to: 'bob' }, { queue: 'bulk' })], other.call({}));
+  assert.equal(statements.length, 1);
+  assert.deepEqual(tasks.jobs(mail), [
+    { args: { to: 'ann' }, queue: 'mail', delay: 60, unique: 'k', group: 'g', priority: 0, headers: { from: 'test' } },
+    { args: { to: 'bob' }, queue: 'bulk', delay: 0, headers: { from: 'test' } },
+  ]);
+  assert.equal(Math.round(tasks.jobs(other)[0].delay / 60), 60);
+  assert.equal(await (await mail.find('k')).result(), 'ann');
+  app.queue('mail', { keep: 60 });
+  assert.deepEqual(await app.apply(), []);
+  assert.equal(await (await mail.enqueue({ to: 'eve' })).result(), 'eve');
 });
 
 test('capture runs tasks in the order in which they are due', async () => {

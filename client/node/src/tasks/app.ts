@@ -8,12 +8,21 @@ import { Worker, WorkerOptions } from '../worker';
 import { Backend, BrokerBackend } from './backend';
 import { advanceBatch } from './batch-run';
 import { appendPart, BATCH_TASK, KEEP_TIME, Part, partOf, readState, writeState } from './batch-state';
+import { Declarations } from './declarations';
 import { BatchHandle } from './handles';
-import { resultToJson } from './json';
-import { Counts, Middleware, readBody, taskOf, through, writeBody } from './message';
-import { BatchOptions, checkedLater, EnqueueOptions, override, TaskOptions } from './options';
+import { isObject, resultToJson } from './json';
+import { Counts, firstMissing, Middleware, readBody, taskOf, through, writeBody } from './message';
+import { BatchOptions, checkedLater, override, TaskOptions } from './options';
 import { tableName } from './outbox';
+import type { QueueOptions } from './queue-options';
 import { Call, Task } from './task';
+
+export interface AppOptions {
+  /** Marks the schedules that `apply` sets. Each application that shares a cluster needs its own, and must keep it. */
+  name?: string;
+  /** The table for `task.enqueueIn`. The default is disqo_outbox. */
+  outbox?: string;
+}
 
 /** What a running task knows about itself. */
 export interface TaskRun {
@@ -34,15 +43,17 @@ export interface WorkerTaskRun extends TaskRun {
 
 interface Registered {
   readonly timeLimit?: number;
+  readonly required: readonly string[];
   readonly parse?: (args: Record<string, unknown>) => unknown;
   run(args: unknown, run: WorkerTaskRun): unknown;
 }
 
 const BATCH_MAX = 10_000;
 const BATCH_TTL = 7 * 86_400; // seconds after its delay
-const BATCH_OPTIONS = { retry: 30, maxTries: 25, keep: KEEP_TIME };
+const BATCH_OPTIONS = { retry: 30, maxTries: 25 };
 const BATCH_CHECKS = { queue: word, delay: checkedLater, at: checkedLater, unique: checkedLater, uniqueFor: checkedLater };
 const USUAL_CONCURRENCY = 10;
+const argumentNames = must('an array of names of arguments', (value) => Array.isArray(value) && value.every((name) => typeof name === 'string'));
 const aCall = must('what task.call returns', (value) => value instanceof Call);
 
 /** The tasks of an application, and their middleware. */
@@ -51,6 +62,9 @@ export class App {
   backend: Backend;
   /** @internal */
   readonly outbox: string;
+  /** @internal */
+  readonly declarations = new Declarations();
+  private readonly name?: string;
   private readonly names = new Set<string>();
   private readonly registered = new Map<string, Registered>();
   private readonly queues = new Set<string>();
@@ -58,9 +72,9 @@ export class App {
   private readonly enqueuing: Middleware[] = [];
   private readonly running: Middleware[] = [];
 
-  /** `outbox` is the table for `task.enqueueIn`. The default is disqo_outbox. */
-  constructor(private readonly client: Client, options: { outbox?: string } = {}) {
-    checkOptions(options, { outbox: tableName });
+  constructor(private readonly client: Client, options: AppOptions = {}) {
+    checkOptions(options, { name: word, outbox: tableName });
+    this.name = options.name;
     this.outbox = options.outbox ?? 'disqo_outbox';
     must('a Client', (value) => value instanceof Client)(client, 'the client');
     this.backend = new BrokerBackend(client);
@@ -78,20 +92,39 @@ export class App {
       throw new TypeError(`the worker does not serve the queue ${queue}: register the task ${name} before you call app.worker`);
     }
     const task = this.declare<Args, Awaited<Result>>(name, defaults);
-    this.registered.set(name, { run, timeLimit, parse });
+    this.registered.set(name, { run, timeLimit, required: options.required ?? [], parse });
     this.queues.add(queue);
     return task;
   }
 
   /** Returns a task that this program only enqueues, because other workers run it. */
-  declare<Args extends object, Result = unknown>(name: string, options: EnqueueOptions = {}): Task<Args, Result> {
+  declare<Args extends object, Result = unknown>(name: string, options: Omit<TaskOptions<Args>, 'timeLimit' | 'parse'> = {}): Task<Args, Result> {
     word(name, 'the name of a task');
     if (name.startsWith('disqo.') || this.names.has(name)) {
       throw new TypeError(`the name ${name} is reserved or already taken: choose another one`);
     }
-    const target = override({ queue: 'default', options: {} }, options);
+    must('an object', isObject)(options, 'the options');
+    const { required = [], ...defaults } = options;
+    argumentNames(required, 'required');
+    const target = override({ queue: 'default', options: {} }, defaults);
     this.names.add(name);
-    return new Task(name, this, target);
+    return new Task(name, this, target, required);
+  }
+
+  /** Declares all settings of a queue, or of those that match a glob such as "mail:*". `apply` sets them. */
+  queue(pattern: string, settings: QueueOptions): void {
+    this.declarations.addQueue(pattern, settings);
+  }
+
+  /**
+   * Sets the declared queue settings and periodic tasks, and removes the schedules that this app no longer declares. It returns their
+   * names, sorted. Call it once at each deploy. If it fails, it can be repeated.
+   */
+  async apply(): Promise<string[]> {
+    if (this.name === undefined) {
+      throw new TypeError("apply needs a name that marks this application's schedules, as in new App(client, { name: 'shop' })");
+    }
+    return this.backend.apply(this.name, this.declarations);
   }
 
   /** Adds middleware around each `enqueue`. For the tasks of a batch, `next` only stores the message in the batch. */
@@ -122,8 +155,9 @@ export class App {
     }
     const last = await this.send(then, (body) => partOf(then.target, 0, body));
     const state = { total: calls.length, done: 0, dead: 0, unknown: 0, changed: 0, then: last, parts, waiting: [] };
+    const keep = Math.max(KEEP_TIME, await this.backend.queueKeep(target.queue) ?? 0);
     const delay = options.at ? Math.max(0, (options.at.getTime() - Date.now()) / 1000) : options.delay ?? 0;
-    return this.batchHandle(await this.backend.jobs.add(target.queue, writeState(state), { ...target.options, ttl: delay + BATCH_TTL }));
+    return this.batchHandle(await this.backend.jobs.add(target.queue, writeState(state), { ...target.options, keep, ttl: delay + BATCH_TTL }));
   }
 
   /** Returns the handle for the ID of a batch, without asking the broker. */
@@ -159,6 +193,10 @@ export class App {
     const task = this.registered.get(message.task);
     if (!task) {
       throw new NotReady(`the task ${printable(message.task)} is not registered with this worker`);
+    }
+    const missing = firstMissing(message.args, task.required);
+    if (missing !== undefined) {
+      throw new NotReady(`cannot read the arguments of ${printable(message.task)}: ${missing} is missing`);
     }
     let args: unknown;
     try {

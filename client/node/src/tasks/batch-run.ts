@@ -85,8 +85,12 @@ function* inRoundTrips(parts: readonly Part[]): Generator<Part[]> {
 
 async function taskOptions(client: Client, part: Part): Promise<AddOptions> {
   const options = optionsOf(part);
-  const queueHasTries = numberOf(await client.producer.settings.of(part.queue) ?? {}, 'maxtries');
-  return { ...options, keep: Math.max(options.keep ?? 0, KEEP_TIME), maxTries: options.maxTries ?? (queueHasTries ? undefined : TASK_TRIES) };
+  const settings = await client.producer.settings.of(part.queue) ?? {};
+  return {
+    ...options,
+    keep: Math.max(options.keep ?? numberOf(settings, 'keep'), KEEP_TIME),
+    maxTries: options.maxTries ?? (numberOf(settings, 'maxtries') ? undefined : TASK_TRIES),
+  };
 }
 
 /** Adds the final task, and reports whether it did. */

@@ -9,7 +9,7 @@ import type { Target } from './options';
 
 export const BATCH_TASK = 'disqo.batch';
 export const PART_MAX = 500; // tasks, which are added again if one of them is refused
-export const KEEP_TIME = 86_400; // seconds for which the broker keeps a finished batch, and at least each of its tasks
+export const KEEP_TIME = 86_400; // seconds for which the broker at least keeps a finished batch and each of its tasks
 const GROUP_MAX = 512; // bytes
 
 /** Times are whole seconds. */

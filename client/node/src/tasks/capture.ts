@@ -1,5 +1,6 @@
 import type { App } from './app';
-import { MemoryBackend } from './memory-backend';
+import { Entry, MemoryBackend } from './memory-backend';
+import { readBody, taskOf } from './message';
 import type { Task } from './task';
 
 /** The tasks that an app has enqueued in a test. */
@@ -12,17 +13,43 @@ export interface Capture {
   restore(): void;
 }
 
+/** What `capture` returns. It is apart from Capture for the same reason as WorkerJob. */
+export interface TaskCapture extends Capture {
+  /** Returns a task's unfinished jobs, the oldest first. */
+  jobs<Args extends object>(task: Task<Args, unknown>): CapturedJob<Args>[];
+}
+
+/** A task as it was enqueued. Options that were not set are left out. */
+export interface CapturedJob<Args> {
+  args: Args;
+  queue: string;
+  /** Whole seconds from when it was enqueued, also if it has the option `at`. */
+  delay: number;
+  unique?: string;
+  group?: string;
+  priority?: number;
+  headers: Record<string, string>;
+}
+
 /** Keeps the tasks of an app in memory, so that a unit test needs no broker. */
-export function capture(app: App): Capture {
+export function capture(app: App): TaskCapture {
   const earlier = app.backend;
-  const memory = new MemoryBackend((job) => app.run(job));
+  const memory = new MemoryBackend((job) => app.run(job), app.declarations);
+  const jobs = <Args extends object>(task: Task<Args, unknown>): CapturedJob<Args>[] =>
+    memory.tasks().filter((entry) => taskOf(entry.body) === task.name).map((entry) => describe<Args>(entry));
   app.backend = memory;
   return {
-    enqueued: <Args extends object>(task: Task<Args, unknown>) =>
-      memory.messages().filter((message) => message.task === task.name).map((message) => message.args as Args),
+    jobs,
+    enqueued: (task) => jobs(task).map((job) => job.args),
     run: () => memory.run(),
     restore() {
       app.backend = earlier;
     },
   };
+}
+
+function describe<Args>({ body, queue, delay, options: { unique, group, priority } }: Entry): CapturedJob<Args> {
+  const { args, headers } = readBody(body).message;
+  const given = Object.entries({ unique, group, priority }).filter(([, value]) => value !== undefined);
+  return { args: args as Args, queue, delay: Math.ceil(delay), ...Object.fromEntries(given), headers };
 }

@@ -26,26 +26,27 @@ function travels(value: unknown): boolean {
 
 /** Throws a TypeError for a value such as a Date or Map, which would arrive as something else. */
 export function toJson(value: unknown): string {
-  let marked = false;
-  const text = JSON.stringify(value, function check(this: Record<string, unknown>, name: string): unknown {
-    const item = this[name]; // before its toJSON
-    if (!travels(item)) {
-      const advice = typeof item === 'number' ? 'use a finite number, or a bigint beyond 2^53' : 'convert it, for example a Date with toISOString()';
-      throw new TypeError(`${Array.isArray(this) ? 'an item of an array' : name || 'the value'} does not fit into JSON: ${advice}`);
-    }
-    marked ||= typeof item === 'bigint';
-    return typeof item === 'bigint' ? `${MARK}${item}` : item;
-  });
-  return marked ? text.replace(MARKED, '$1') : text;
+  return stringify(value, true);
 }
 
 /** Converts what `toJson` refuses as JSON.stringify does, because a result cannot be refused any more. */
 export function resultToJson(value: unknown): string {
-  try {
-    return toJson(value);
-  } catch {
-    return JSON.stringify(value);
-  }
+  return stringify(value, false);
+}
+
+function stringify(value: unknown, isStrict: boolean): string {
+  let marked = false;
+  const text = JSON.stringify(value, function replace(this: Record<string, unknown>, name: string, converted: unknown): unknown {
+    const item = this[name]; // before its toJSON, which some applications also give to BigInt
+    if (isStrict && !travels(item)) {
+      const advice = typeof item === 'number' ? 'use a finite number, or a bigint beyond 2^53' : 'convert it, for example a Date with toISOString()';
+      throw new TypeError(`${Array.isArray(this) ? 'an item of an array' : name || 'the value'} does not fit into JSON: ${advice}`);
+    }
+    const written = typeof item === 'bigint' ? item : converted;
+    marked ||= typeof written === 'bigint';
+    return typeof written === 'bigint' ? `${MARK}${written}` : written;
+  });
+  return marked ? text.replace(MARKED, '$1') : text;
 }
 
 /** An integer that does not fit into a number becomes a bigint. */

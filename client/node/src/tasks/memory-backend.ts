@@ -6,23 +6,28 @@ import type { WorkerJob } from '../job';
 import { Postpone, Retry } from '../verdicts';
 import type { Backend } from './backend';
 import { BATCH_TASK, optionsOf, Part, readState } from './batch-state';
+import type { Declarations } from './declarations';
 import { toJson } from './json';
-import { Counts, Message, readBody, taskOf, withCounts } from './message';
+import { Counts, readBody, taskOf, withCounts } from './message';
+import type { Target } from './options';
+import type { TaskState } from './states';
 
 const RUNS_MAX = 25_000;
 const GONE: Outcome = { status: 'gone', result: null, reason: null };
 
-interface Entry {
+export interface Entry {
   readonly id: string;
   readonly queue: string;
   readonly cancelling: AbortController;
-  readonly maxTries?: number;
+  readonly options: AddOptions;
+  readonly delay: number; // with which it was added
   body: Buffer;
   tries: number; // that have ended with a Retry
   due: number; // seconds on the clock of the backend
   key?: string;
   progress?: string;
   running?: boolean;
+  delivered?: boolean;
   outcome?: Outcome;
   batch?: { tasks: Entry[]; last: Part };
 }
@@ -41,7 +46,38 @@ export class MemoryBackend implements Backend {
     schedule: async () => undefined,
   };
 
-  constructor(private readonly handle: (job: WorkerJob) => Promise<void>) {}
+  constructor(private readonly handle: (job: WorkerJob) => Promise<void>, private readonly declarations: Declarations) {}
+
+  inserted({ queue, options }: Target, body: string): void {
+    this.add(queue, Buffer.from(body), options);
+  }
+
+  /** Patterns are not imitated, so each declared KEEP counts for all queues. */
+  async queueKeep(): Promise<number> {
+    return Math.max(0, ...[...this.declarations.queues.values()].map((settings) => settings.keep ?? 0));
+  }
+
+  async apply(): Promise<string[]> {
+    return [];
+  }
+
+  async state(id: string): Promise<TaskState> {
+    const entry = this.entries.get(id);
+    if (!entry || entry.outcome) {
+      return entry?.outcome?.status ?? 'gone';
+    }
+    if (entry.running || entry.batch?.tasks.some((task) => task.delivered)) {
+      return 'running';
+    }
+    if (entry.due <= this.now) {
+      return 'queued';
+    }
+    return entry.delivered ? 'retrying' : 'delayed';
+  }
+
+  batchState(id: string): Promise<TaskState> {
+    return this.state(id);
+  }
 
   async batchProgress(id: string): Promise<Counts | undefined> {
     const entry = this.entries.get(id);
@@ -55,15 +91,15 @@ export class MemoryBackend implements Backend {
   }
 
   /** Returns the unfinished tasks, the oldest first. */
-  messages(): Message[] {
-    return this.unfinished().filter((entry) => !entry.batch).map((entry) => readBody(entry.body).message);
+  tasks(): Entry[] {
+    return this.unfinished().filter((entry) => !entry.batch);
   }
 
   /** Runs tasks until none is left, or until `enough`. */
   async run(enough = (): boolean => false): Promise<void> {
     for (let runs = 0; runs < RUNS_MAX; runs++) {
       this.finishBatches();
-      const waiting = this.unfinished().filter((entry) => !entry.batch && !entry.running);
+      const waiting = this.tasks().filter((entry) => !entry.running);
       if (waiting.length === 0 || enough()) {
         return;
       }
@@ -90,10 +126,10 @@ export class MemoryBackend implements Backend {
     } else {
       this.cancel(earlier);
     }
-    const delay = options.at ? (options.at.getTime() - Date.now()) / 1000 : options.delay ?? 0;
+    const delay = Math.max(0, options.at ? (options.at.getTime() - Date.now()) / 1000 : options.delay ?? 0);
     const id = `captured-${this.entries.size + 1}`;
-    const due = this.now + Math.max(0, delay);
-    const entry: Entry = { id, queue, body, due, tries: 0, maxTries: options.maxTries, key: options.unique, cancelling: new AbortController() };
+    const due = this.now + delay;
+    const entry: Entry = { id, queue, body, options, delay, due, tries: 0, key: options.unique, cancelling: new AbortController() };
     this.entries.set(id, entry);
     const { message } = readBody(body);
     if (message.task === BATCH_TASK) {
@@ -143,6 +179,7 @@ export class MemoryBackend implements Backend {
     this.now = Math.max(this.now, entry.due);
     const done: Outcome = { status: 'done', result: null, reason: null };
     entry.running = true;
+    entry.delivered = true;
     try {
       await this.handle(this.jobOf(entry, done));
       entry.outcome ??= done;
@@ -187,8 +224,8 @@ export class MemoryBackend implements Backend {
   }
 }
 
-function isLastTry({ tries, maxTries }: Entry): boolean {
-  return tries + 1 >= (maxTries || Infinity);
+function isLastTry({ tries, options }: Entry): boolean {
+  return tries + 1 >= (options.maxTries || Infinity);
 }
 
 function count(tasks: readonly Entry[]): Counts {

@@ -74,9 +74,15 @@ export function readBody(body: Buffer): { message: Message; counts?: Counts } {
 
 /** @internal Returns the task that a body names, even if the rest of it cannot be read. */
 export function taskOf(body: Buffer): string | undefined {
+  return textField(body, 'task');
+}
+
+/** @internal Returns undefined unless the body is a JSON object in which this field is a string. */
+export function textField(body: Buffer, name: string): string | undefined {
   try {
     const fields = fromJson(body);
-    return isObject(fields) && typeof fields.task === 'string' ? fields.task : undefined;
+    const value = isObject(fields) ? fields[name] : undefined;
+    return typeof value === 'string' ? value : undefined;
   } catch {
     return undefined;
   }
@@ -91,5 +97,15 @@ export function countsOf(value: unknown): Counts | undefined {
 
 /** @internal Returns the body of a batch's final task. The rest of it stays as it is. */
 export function withCounts(body: string, counts: Counts): string {
-  return `${body.trimEnd().slice(0, -1)},"batch":${toJson(countsOf(counts))}}`;
+  return withField(body, 'batch', countsOf(counts));
+}
+
+/** @internal Appends a field to a body. */
+export function withField(body: string, name: string, value: unknown): string {
+  return `${body.trimEnd().slice(0, -1)},"${name}":${toJson(value)}}`;
+}
+
+/** @internal Returns the first of the names for which there is no argument. JSON leaves out what is undefined or inherited. */
+export function firstMissing(args: Message['args'], required: readonly string[]): string | undefined {
+  return required.find((name) => !Object.hasOwn(args, name) || args[name] === undefined);
 }

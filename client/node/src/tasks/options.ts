@@ -1,4 +1,4 @@
-import { AddOptions, checkAddOptions } from '../add-options';
+import { AddOptions, checkAddOptions, checkScheduleOptions, ScheduleOptions } from '../add-options';
 import { Check, checkOptions, word } from '../checks';
 
 const JOB_OPTIONS = [
@@ -15,8 +15,16 @@ export interface EnqueueOptions extends Pick<AddOptions, typeof JOB_OPTIONS[numb
 export interface TaskOptions<Args> extends EnqueueOptions {
   /** How long the task may run, in place of the worker's `timeLimit`. */
   timeLimit?: number;
+  /** The arguments without which the task is not enqueued. A worker does not run a job that lacks one, and leaves it to a newer worker. */
+  required?: readonly Extract<keyof Args, string>[];
   /** Checks the arguments in the worker, and returns them. If it throws, the task waits for a newer worker. */
   parse?: (args: Record<string, unknown>) => Args;
+}
+
+/** The options of `task.periodic` and `task.schedule`. They refuse `at`, `replace` and `maxDelay`. */
+export interface PeriodicOptions extends EnqueueOptions {
+  /** Make up for one run if no node was up. */
+  catchUp?: boolean;
 }
 
 /** The options of a batch's own job. Its default queue is that of the final task. */
@@ -50,4 +58,13 @@ export function override(target: Target, given: EnqueueOptions | undefined): Tar
     throw new RangeError('a task cannot have a retry of 0, because a worker that does not know it yet would lose it');
   }
   return { queue, options };
+}
+
+/** @internal Works like `override` for the jobs of a schedule. */
+export function scheduled(target: Target, given: PeriodicOptions = {}): { queue: string; options: ScheduleOptions } {
+  checkOptions(given, { ...CHECKS, catchUp: checkedLater });
+  const { catchUp, ...rest } = given;
+  const { queue, options } = override(target, rest);
+  checkScheduleOptions({ ...options, catchUp });
+  return { queue, options: { ...options, catchUp } };
 }

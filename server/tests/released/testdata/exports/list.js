@@ -26,13 +26,21 @@ function isPublic(node) {
 // Each parameter is a fact of its own, so that an optional one may be added at the end.
 function signature(name, node) {
   const required = node.parameters.filter((p) => !p.questionToken && !p.dotDotDotToken);
-  note(name, `function${generics(node)}, requires ${required.length}, returns ${text(node.type)}`);
+  note(name, `function${generics(node)}, requires ${required.length}, returns ${released(text(node.type))}`);
   node.parameters.forEach((p, i) => note(`${name} parameter ${i + 1}`, (p.dotDotDotToken ? '...' : '') + released(text(p.type))));
 }
 
-// WorkerJob and WorkerTaskRun extend the released types, so such a parameter still takes each function that it took.
+// Each of these types extends a released one. So a parameter still takes what it took, and a result has what it had.
+const EXTENSIONS = [
+  ['(job: WorkerJob) => unknown', 'Handler'],
+  ['run: WorkerTaskRun', 'run: TaskRun'],
+  [/^AppOptions$/, '{ outbox?: string; }'],
+  [/^(PeriodicOptions|Omit<TaskOptions<Args>, 'timeLimit' \| 'parse'>)$/, 'EnqueueOptions'],
+  [/^TaskCapture$/, 'Capture'],
+];
+
 function released(type) {
-  return type.replace('(job: WorkerJob) => unknown', 'Handler').replace('run: WorkerTaskRun', 'run: TaskRun');
+  return EXTENSIONS.reduce((result, [newer, older]) => result.replace(newer, older), type);
 }
 
 function member(name, declarations = []) {
