@@ -103,6 +103,10 @@ func TestZoneAtTheEnd(t *testing.T) {
 		require.Equal(t, want, w.Rewritten, text)
 		require.True(t, want == "" || w.Equal(parse(t, want)), text)
 	}
+	for _, text := range []string{"@every 1 month", "99 0 5 * * MON"} {
+		_, err := Parse(text)
+		require.NotContains(t, err.Error(), "zone", "the last word is not the mistake")
+	}
 }
 
 // What is no valid crontab is refused, or gets the reason as a warning if version 0.2 took it.

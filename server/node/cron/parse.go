@@ -38,24 +38,25 @@ func Parse(text string) (*Times, error) {
 // parseZoneLast reads an expression that ends in a time zone. refusal says why the text has no other meaning.
 func parseZoneLast(text string, refusal error) (*Times, error) {
 	m := zoneSuffix.FindStringSubmatch(unquote(tidy(text)))
-	switch {
-	case m == nil:
+	if m == nil {
 		return nil, refusal
-	case guessZone(m[2]) == nil:
+	}
+	zone := guessZone(m[2])
+	switch _, errLine := parseCrontab(m[1]); {
+	case zone == nil && errLine != nil:
+		return nil, refusal
+	case zone == nil:
 		return nil, fmt.Errorf("%s is no time zone that this node knows, such as Europe/Berlin or UTC, and %w", quote(m[2]), refusal)
 	case zonePrefix.MatchString(m[1]):
 		return nil, errors.New("it has two time zones: keep only one")
 	}
-	text = "CRON_TZ=" + guessZone(m[2]).String() + " " + m[1]
+	text = "CRON_TZ=" + zone.String() + " " + m[1]
 	w, err := Parse(text)
 	if err == nil {
 		w.Rewritten = text
 	}
 	return w, err
 }
-
-// zoneSuffix finds a last word such as UTC or Europe/Berlin that follows a whole line, a word such as @daily, or an interval.
-var zoneSuffix = regexp.MustCompile(`^((?:\S+ ){4,}\S+|.*@.+) ([A-Za-z][\w/+-]*)$`)
 
 // parseCrontab parses a crontab line or a word such as @daily, with an optional time zone. It ignores the rules of version 0.2.
 func parseCrontab(text string) (*Times, error) {
@@ -75,6 +76,7 @@ func parseCrontab(text string) (*Times, error) {
 }
 
 var zonePrefix = regexp.MustCompile(`^(?i:CRON_TZ|TZ) ?= ?(\S*) ?(.*)$`)
+var zoneSuffix = regexp.MustCompile(`^(.+) ([A-Za-z][\w/+-]*)$`)
 
 // tidy undoes what editors and web pages do to a text that is copied from them. One blank is left between words.
 func tidy(text string) string {
