@@ -20,7 +20,7 @@ import (
 const databaseEnv = "DISQO_OUTBOX_DATABASE"
 
 const usage = `Usage: disqo-outbox DATABASE --schema
-       disqo-outbox DATABASE [--to host:port] [options]
+       disqo-outbox DATABASE [--to host:port | --to URL | --from-env] [options]
 
 Turns each committed row of a table into a job, and then deletes the row.
 
@@ -46,7 +46,7 @@ func parseOptions(args []string, help io.Writer) (o options, err error) {
 	f := flag.NewFlagSet("disqo-outbox", flag.ContinueOnError)
 	f.SetOutput(io.Discard)
 	name := f.String("table", "disqo_outbox", "the table's `name` (default: disqo_outbox)")
-	to := f.String("to", broker.DefaultAddr, "`host:port` of a node, or of several with commas (default: "+broker.DefaultAddr+")")
+	f.Func("to", "`host:port` of a node, several with commas, or a URL with disqo:// (default: "+broker.DefaultAddr+")", login.SetAddr)
 	f.DurationVar(&o.keyTime, "key-time", 10*time.Minute, "a killed relay causes no duplicate if a relay goes on within this `time` (default: 10m)")
 	f.StringVar(&o.http, "http", "", "serve /healthz and /metrics at this `host:port`")
 	f.BoolVar(&o.schema, "schema", false, "print the SQL that creates the tables, without connecting")
@@ -68,24 +68,16 @@ func parseOptions(args []string, help io.Writer) (o options, err error) {
 		return o, errors.New("--key-time is between 1m and 720h")
 	}
 	o.location, err = table.Locate(cmp.Or(strings.Join(words, ""), os.Getenv(databaseEnv)), *name)
-	if err != nil {
+	if err = cmp.Or(err, login.Complete()); err != nil {
 		return o, err
 	}
-	o.broker, err = brokerOptions(login, strings.Split(*to, ","))
+	o.spread = o.spread || login.URL.Spread
+	o.noDiscovery = o.noDiscovery || login.URL.NoDiscovery
+	o.broker = redis.UniversalOptions{Addrs: login.URL.Addrs, Username: login.User, Password: login.Password}
+	if login.TLS {
+		o.broker.TLSConfig, err = login.TLSConfig()
+	}
 	return o, err
 }
 
 const keyTimeMax = 720 * time.Hour
-
-func brokerOptions(login broker.Options, addrs []string) (o redis.UniversalOptions, err error) {
-	for _, login.Addr = range addrs {
-		if err := login.Complete(); err != nil {
-			return o, err
-		}
-	}
-	o = redis.UniversalOptions{Addrs: addrs, Username: login.User, Password: login.Password}
-	if login.TLS {
-		o.TLSConfig, err = login.TLSConfig()
-	}
-	return o, err
-}

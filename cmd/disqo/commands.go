@@ -34,7 +34,7 @@ func commands() []command {
 		return exporter.Export(buildInfo().Version, args, stdout, stderr)
 	}
 	return []command{
-		{name: "top", args: " [host:port] [options]", help: "watch the nodes and queues of a cluster in the terminal", run: showTop},
+		{name: "top", args: " [host:port | URL] [options]", help: "watch the nodes and queues of a cluster in the terminal", run: showTop},
 		{name: "completion", args: " bash | zsh | fish", help: "print a completion script for a shell", run: completion},
 		{name: "export", args: " [options] FILE", help: "save a running cluster to a file", run: export},
 		{name: "import", args: " [options] PATH ... | URL", help: "import an export, backups, or a running Redis or beanstalkd", run: importer.Import},

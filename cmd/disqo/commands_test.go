@@ -19,7 +19,7 @@ func TestHelp(t *testing.T) {
 		require.Equal(t, 0, code)
 		require.Empty(t, errOut)
 		require.True(t, strings.HasPrefix(out, "Usage: disqo [file | -] [--directive value ...]\n"), out)
-		require.Contains(t, out, "\n       disqo top [host:port] [options]\n       disqo completion bash | zsh | fish\n")
+		require.Contains(t, out, "\n       disqo top [host:port | URL] [options]\n       disqo completion bash | zsh | fish\n")
 		require.Regexp(t, `(?s)\nCommon directives[^\n]*\n\n  port .*\nOther directives.*have no effect:\n\n  activerehashing `, out)
 		unwrapped := strings.ReplaceAll(out, "\n      ", " ")
 		for _, d := range config.Directives() {

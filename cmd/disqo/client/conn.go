@@ -7,6 +7,8 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"os/signal"
+	"syscall"
 	"time"
 
 	"github.com/disqo/disqo/server/resp"
@@ -35,12 +37,12 @@ type Conn struct {
 // Dial connects to a broker and, if there is a password, sends AUTH. ctx must have a deadline. If the broker rejects
 // the password, the error is a resp.ErrorReply.
 func Dial(ctx context.Context, o *Options) (*Conn, error) {
-	conn, err := connect(ctx, o)
+	conn, err := connectFirst(ctx, o)
 	if err != nil {
 		return nil, err
 	}
 	c := &Conn{Limits: replyLimits, conn: conn, secure: o.TLS}
-	if o.Password != "" {
+	if o.Password != "" || o.URL.User != "" {
 		auth := []string{"AUTH", o.User, o.Password}
 		if o.User == "" {
 			auth = []string{"AUTH", o.Password}
@@ -53,15 +55,31 @@ func Dial(ctx context.Context, o *Options) (*Conn, error) {
 	return c, nil
 }
 
-func connect(ctx context.Context, o *Options) (*respconn.Conn, error) {
+// connectFirst tries the nodes in order. Each gets a share of the time, so that a silent one does not hide the others.
+func connectFirst(ctx context.Context, o *Options) (*respconn.Conn, error) {
+	addr := o.Addr
+	deadline, _ := ctx.Deadline()
+	for rest := o.URL.Addrs; len(rest) > 1; rest = rest[1:] {
+		share, cancel := context.WithTimeout(ctx, time.Until(deadline)/time.Duration(len(rest)))
+		conn, err := connect(share, o, rest[0])
+		cancel()
+		if err == nil {
+			return conn, nil
+		}
+		addr = rest[1]
+	}
+	return connect(ctx, o, addr)
+}
+
+func connect(ctx context.Context, o *Options, addr string) (*respconn.Conn, error) {
 	if !o.TLS {
-		return respconn.Dial(ctx, o.Addr, 0)
+		return respconn.Dial(ctx, addr, 0)
 	}
 	config, err := o.TLSConfig()
 	if err != nil {
 		return nil, err
 	}
-	nc, err := (&tls.Dialer{Config: config}).DialContext(ctx, "tcp", o.Addr)
+	nc, err := (&tls.Dialer{Config: config}).DialContext(ctx, "tcp", addr)
 	if untrusted := (*tls.CertificateVerificationError)(nil); errors.As(err, &untrusted) {
 		return nil, fmt.Errorf("%w (--cacert says which CA to trust, --sni for which name the certificate is)", untrusted)
 	}
@@ -152,4 +170,11 @@ func errorIn(v any) error {
 		}
 	}
 	return nil
+}
+
+// UntilSignal returns a context that the first signal ends. A second one kills the process.
+func UntilSignal() (context.Context, context.CancelFunc) {
+	ctx, stop := signal.NotifyContext(context.Background(), syscall.SIGTERM, syscall.SIGINT)
+	context.AfterFunc(ctx, stop)
+	return ctx, stop
 }

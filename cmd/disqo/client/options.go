@@ -3,14 +3,16 @@
 package client
 
 import (
+	"cmp"
 	"crypto/tls"
-	"crypto/x509"
 	"errors"
 	"flag"
 	"fmt"
 	"net"
 	"os"
 	"strings"
+
+	"github.com/disqo/disqo/client/brokerurl"
 )
 
 const (
@@ -24,7 +26,7 @@ const (
 
 // Options say how to connect to a broker and how to log in.
 type Options struct {
-	Addr     string // host:port, or the absolute path of a unix socket
+	Addr     string // host:port, or the absolute path of a unix socket. Complete turns a URL into a list of host:port with commas
 	User     string // for AUTH; "" for the default user
 	Password string // "" to send no AUTH
 
@@ -33,11 +35,21 @@ type Options struct {
 	Cert, Key string // PEM files with the certificate and the key of this client; "" for none
 	SNI       string // server name to request; the broker's certificate must be for it; "" for the host in Addr
 	Insecure  bool   // accept any certificate
+
+	URL     brokerurl.URL // Complete sets it. Without a URL, it has only the addresses
+	fromEnv bool
+}
+
+// SetAddr takes host:port or a URL from the command line.
+func (o *Options) SetAddr(text string) error {
+	o.URL.Addrs = strings.Split(text, ",")
+	return nil
 }
 
 // Flags adds all options except the address to the flags of a command. They have the same names as the options of
 // redis-cli.
 func (o *Options) Flags(f *flag.FlagSet) {
+	f.BoolVar(&o.fromEnv, "from-env", false, "read the broker's URL from the environment variable DISQO_URL; other options override its parts")
 	f.StringVar(&o.User, "user", "", "log in with this user `name`")
 	f.StringVar(&o.Password, "password", "", "log in with this `password`; prefer the environment variable "+passwordEnv+
 		", because other users can see the command line")
@@ -49,22 +61,49 @@ func (o *Options) Flags(f *flag.FlagSet) {
 	f.BoolVar(&o.Insecure, "insecure", false, "do not verify the broker's certificate; an attacker could then read the password and all jobs")
 }
 
-// Complete reads the password from the environment if the command line has none. It returns an error if the options
-// contradict each other.
+// Complete fills in what the command line leaves open, first from the URL and then from the environment. It returns an error if the
+// options contradict each other.
 func (o *Options) Complete() error {
-	if o.Password == "" {
-		o.Password = os.Getenv(passwordEnv)
+	if err := o.readURL(); err != nil {
+		return err
+	}
+	o.Addr = strings.Join(o.URL.Addrs, ",")
+	o.User = cmp.Or(o.User, o.URL.User)
+	o.Password = cmp.Or(o.Password, o.URL.Password, os.Getenv(passwordEnv))
+	o.TLS = o.TLS || o.URL.TLS
+	if !o.Insecure {
+		o.CACert = cmp.Or(o.CACert, o.URL.CAFile)
 	}
 	if strings.Contains(o.Addr, "@") { // other errors would quote the password
-		return errors.New("the address of the broker is host:port; to log in, use --user and " + passwordEnv)
+		return errors.New("the address of the broker is host:port; to log in, use a URL with disqo://, or --user and " + passwordEnv)
 	}
-	if _, _, err := net.SplitHostPort(o.Addr); err != nil {
-		return fmt.Errorf("the address of the broker is host:port: %w", err)
+	for _, addr := range o.URL.Addrs {
+		if _, _, err := net.SplitHostPort(addr); err != nil {
+			return fmt.Errorf("the address of the broker is host:port: %w", err)
+		}
 	}
-	if o.User != "" && o.Password == "" {
+	if o.User != o.URL.User && o.Password == "" {
 		return errors.New("--user goes with a password: set " + passwordEnv)
 	}
 	return o.CheckTLS()
+}
+
+func (o *Options) readURL() (err error) {
+	given := o.URL.Addrs
+	switch text := strings.Join(given, ","); {
+	case strings.Contains(text, "://") && o.fromEnv:
+		return errors.New("give a URL or --from-env, not both")
+	case strings.Contains(text, "://"):
+		o.URL, err = brokerurl.Parse(text)
+	case o.fromEnv:
+		o.URL, err = brokerurl.FromEnv()
+		if given != nil {
+			o.URL.Addrs = given
+		}
+	case given == nil:
+		o.URL.Addrs = []string{DefaultAddr}
+	}
+	return err
 }
 
 // CheckTLS returns an error if the options for TLS contradict each other.
@@ -84,14 +123,11 @@ func (o *Options) CheckTLS() error {
 func (o *Options) TLSConfig() (*tls.Config, error) {
 	c := &tls.Config{MinVersion: tls.VersionTLS12, ServerName: o.SNI, InsecureSkipVerify: o.Insecure}
 	if o.CACert != "" {
-		pem, err := os.ReadFile(o.CACert)
+		trusted, err := brokerurl.ReadCAs(o.CACert)
 		if err != nil {
 			return nil, fmt.Errorf("--cacert: %w", err)
 		}
-		c.RootCAs = x509.NewCertPool()
-		if !c.RootCAs.AppendCertsFromPEM(pem) {
-			return nil, fmt.Errorf("--cacert: there is no certificate in %s", o.CACert)
-		}
+		c.RootCAs = trusted
 	}
 	if o.Cert != "" {
 		pair, err := tls.LoadX509KeyPair(o.Cert, o.Key)

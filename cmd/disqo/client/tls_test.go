@@ -28,7 +28,8 @@ func whoAmI(t *testing.T, addr string, args ...string) (any, error) {
 }
 
 func parse(addr string, args ...string) (*Options, error) {
-	o := &Options{Addr: addr}
+	o := new(Options)
+	_ = o.SetAddr(addr)
 	f := flag.NewFlagSet("test", flag.ContinueOnError)
 	f.SetOutput(io.Discard)
 	o.Flags(f)
@@ -104,7 +105,7 @@ func TestEnvironment(t *testing.T) {
 	t.Setenv("DISQO_PASSWORD", "s3cret")
 	o, err := parse(DefaultAddr, "--user", "me")
 	require.NoError(t, err)
-	require.Equal(t, Options{Addr: DefaultAddr, User: "me", Password: "s3cret"}, *o)
+	require.Equal(t, []string{DefaultAddr, "me", "s3cret"}, []string{o.Addr, o.User, o.Password})
 	o, err = parse(DefaultAddr, "--password", "other")
 	require.NoError(t, err)
 	require.Equal(t, "other", o.Password)

@@ -4,14 +4,11 @@ package exporter
 
 import (
 	"cmp"
-	"context"
 	"errors"
 	"flag"
 	"fmt"
 	"io"
-	"os/signal"
 	"strings"
-	"syscall"
 
 	"github.com/disqo/disqo/cmd/disqo/client"
 	"github.com/disqo/disqo/cmd/disqo/importer/report"
@@ -62,9 +59,8 @@ func Export(release string, args []string, stdout, stderr io.Writer) int {
 		fmt.Fprintf(stderr, "disqo: export: %v; see disqo export --help\n", err)
 		return exitFailed
 	}
-	ctx, stop := signal.NotifyContext(context.Background(), syscall.SIGTERM, syscall.SIGINT)
+	ctx, stop := client.UntilSignal()
 	defer stop()
-	context.AfterFunc(ctx, stop) // a second signal kills the process
 	e := &exporter{options: o, report: report.New("export", false, stderr, stderr)}
 	switch written, err := e.run(ctx, release, stdout); {
 	case err != nil:
@@ -92,7 +88,7 @@ func flags(o *options) *flag.FlagSet {
 	}
 	f := flag.NewFlagSet("export", flag.ContinueOnError)
 	f.SetOutput(io.Discard)
-	f.StringVar(&o.Addr, "from", client.DefaultAddr, "`host:port` of any node; the default is "+client.DefaultAddr)
+	f.Func("from", "`host:port` of any node, or a URL with disqo://; the default is "+client.DefaultAddr, o.SetAddr)
 	f.Func("pattern", "export only queues that match this `glob`; may be repeated", appendTo(&o.selector.Patterns))
 	f.Func("state", "export only jobs in these `states`, separated by commas: queued, delayed, leased, dead, finished", appendTo(&o.selector.States))
 	f.BoolVar(&o.force, "force", false, "if a node does not answer, save what the others have as FILE"+incompleteSuffix)
@@ -106,8 +102,8 @@ func parse(args []string) (*options, error) {
 	if err != nil {
 		return nil, err
 	}
-	if len(words) != 1 || words[0] == "" {
-		return nil, errors.New("name one file, or - for standard output")
+	if len(words) != 1 || words[0] == "" || strings.Contains(words[0], "://") {
+		return nil, errors.New("name one file, or - for standard output, and give the broker with --from")
 	}
 	o.path = words[0]
 	return o, cmp.Or(o.selector.Check(), o.Complete())

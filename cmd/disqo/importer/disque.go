@@ -105,7 +105,7 @@ func runDisque(im *disque.Importer, build server.Build) int {
 		p.Details(im.Stdout)
 		return importDone
 	}
-	ctx, stop := untilSignal()
+	ctx, stop := client.UntilSignal()
 	defer stop()
 	put, err := putInto(ctx, im, p, build)
 	if put == nil {

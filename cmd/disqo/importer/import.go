@@ -112,7 +112,7 @@ func Import(args []string, stdout, stderr io.Writer) int {
 		fmt.Fprintf(stderr, "disqo: import: %v; see disqo import --help\n", err)
 		return importFailed
 	}
-	ctx, stop := untilSignal()
+	ctx, stop := client.UntilSignal()
 	defer stop()
 	source, left := o.runner(stdout, stderr)
 	switch began, err := source.Run(ctx); {

@@ -5,11 +5,8 @@
 package importer
 
 import (
-	"context"
 	"flag"
 	"io"
-	"os/signal"
-	"syscall"
 
 	"github.com/disqo/disqo/cmd/disqo/client"
 )
@@ -26,14 +23,7 @@ const (
 func brokerFlags(command string, o *client.Options) *flag.FlagSet {
 	f := flag.NewFlagSet(command, flag.ContinueOnError)
 	f.SetOutput(io.Discard)
-	f.StringVar(&o.Addr, "to", client.DefaultAddr, "`host:port` of the broker; the default is "+client.DefaultAddr)
+	f.Func("to", "`host:port` of the broker, or a URL with disqo://; the default is "+client.DefaultAddr, o.SetAddr)
 	o.Flags(f)
 	return f
-}
-
-// untilSignal returns a context that the first signal ends. A second one kills the process.
-func untilSignal() (context.Context, context.CancelFunc) {
-	ctx, stop := signal.NotifyContext(context.Background(), syscall.SIGTERM, syscall.SIGINT)
-	context.AfterFunc(ctx, stop)
-	return ctx, stop
 }

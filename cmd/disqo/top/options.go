@@ -52,12 +52,11 @@ func parse(args []string) (*options, error) {
 		return nil, err
 	}
 	o.color = os.Getenv("NO_COLOR") == ""
-	o.Addr = client.DefaultAddr
 	switch {
 	case len(addrs) > 1:
-		return nil, fmt.Errorf("one broker at a time, not %q", addrs)
+		return nil, errors.New("one broker at a time: give one address or URL")
 	case len(addrs) == 1:
-		o.Addr = addrs[0]
+		_ = o.SetAddr(addrs[0]) // Complete checks it
 	}
 	if o.interval < intervalMin || o.interval > intervalMax {
 		return nil, fmt.Errorf("--interval must be %s to %s", intervalMin, intervalMax)
@@ -88,7 +87,7 @@ func Run(args []string, stdin *os.File, stdout, stderr io.Writer) int {
 }
 
 func usage(w io.Writer) {
-	fmt.Fprintf(w, "Usage: disqo top [host:port] [options]\n\nShows the nodes and queues of a cluster, live. The default address is %s.\n\n", client.DefaultAddr)
+	fmt.Fprintf(w, "Usage: disqo top [host:port | URL] [options]\n\nShows the nodes and queues of a cluster, live. The default address is %s.\n\n", client.DefaultAddr)
 	client.Describe(w, Flags())
 }
 

@@ -15,11 +15,11 @@ func TestOptions(t *testing.T) {
 	t.Parallel()
 	o, err := parse(nil)
 	require.NoError(t, err)
-	require.Equal(t, options{Options: client.Options{Addr: "127.0.0.1:7711"}, interval: time.Second, color: o.color}, *o)
+	require.Equal(t, options{Options: client.Options{Addr: "127.0.0.1:7711", URL: o.URL}, interval: time.Second, color: o.color}, *o)
 	o, err = parse([]string{"--interval", "2s", "[::1]:8000", "-n=5", "--password", "s3cret", "--once", "--user", "me"})
 	require.NoError(t, err)
 	require.Equal(t, options{
-		Options:  client.Options{Addr: "[::1]:8000", User: "me", Password: "s3cret"},
+		Options:  client.Options{Addr: "[::1]:8000", User: "me", Password: "s3cret", URL: o.URL},
 		interval: 2 * time.Second, once: true, rows: 5, color: o.color,
 	}, *o)
 }
@@ -108,6 +108,9 @@ func TestOnceByTLS(t *testing.T) {
 	code, out, errOut := call(append(args, "--cacert", ca.File)...)
 	require.Equal(t, 0, code, errOut)
 	require.Contains(t, out, " at "+addr)
+	code, out, errOut = call("--once", "--interval", "100ms", "disqos://watcher:s3cret@"+addr+"?ssl_ca_certs="+ca.File)
+	require.Equal(t, 0, code, errOut)
+	require.Contains(t, out, " at "+addr+" ")
 	code, _, errOut = call(args...)
 	require.Equal(t, 1, code)
 	require.Regexp(t, `^disqo top: `+addr+`: tls: .* signed by unknown authority \(--cacert says .*\n$`, errOut)
