@@ -66,7 +66,7 @@ func deploy(t *testing.T, d deployment, broker string) *shop {
 	t.Helper()
 	require.Equal(t, "python", filepath.Base(d.command[0]))
 	s := &shop{t: t, dir: t.TempDir(), http: fmt.Sprint("127.0.0.1:", process.FreePort()), python: servertest.Interpreter(t, "python")}
-	module := fmt.Sprintf(shopModule, documented(t, "`(disqo.Client\\(.*\\))`"))
+	module := fmt.Sprintf(shopModule, documented(t, "`(disqo.Client.from_env\\(\\))`"))
 	require.NoError(t, os.WriteFile(filepath.Join(s.dir, "shop.py"), []byte(module), 0o600))
 	s.args = slices.Clone(d.command[1:])
 	s.args[slices.Index(s.args, "--http="+d.flag(t, "--http"))] = "--http=" + s.http
@@ -75,8 +75,8 @@ func deploy(t *testing.T, d deployment, broker string) *shop {
 	require.NoError(t, err)
 	s.env = []string{"PYTHONPATH=" + source, "PYTHONDONTWRITEBYTECODE=1"}
 	for name, value := range d.env {
-		if name == "DISQO_ADDRESS" {
-			value = broker
+		if name == "DISQO_URL" {
+			value = strings.Replace(value, d.url(t).Host, broker, 1)
 		}
 		s.env = append(s.env, name+"="+value)
 	}
@@ -140,7 +140,7 @@ func TestDeployedWorkers(t *testing.T) {
 	for name, d := range map[string]deployment{"Kubernetes": kubernetesWorker(t), "systemd": systemdWorker(t)} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			password := d.env["DISQO_PASSWORD"]
+			password := d.password(t)
 			srv := servertest.Start(t, "--requirepass", password)
 			c := srv.Dial(t)
 			if password != "" {

@@ -2,6 +2,7 @@ package docs
 
 import (
 	"fmt"
+	"net/url"
 	"os"
 	"regexp"
 	"slices"
@@ -82,6 +83,20 @@ func (d deployment) flag(t *testing.T, name string) string {
 	return ""
 }
 
+// url returns the broker's URL.
+func (d deployment) url(t *testing.T) *url.URL {
+	t.Helper()
+	u, err := url.Parse(d.env["DISQO_URL"])
+	require.NoError(t, err)
+	return u
+}
+
+func (d deployment) password(t *testing.T) string {
+	t.Helper()
+	password, _ := d.url(t).User.Password()
+	return password
+}
+
 // count returns the number before a unit.
 func count(t *testing.T, text, unit string) int {
 	t.Helper()
@@ -142,8 +157,8 @@ func TestKubernetesWorker(t *testing.T) {
 	brokers := manifest(t, "kubernetes.yaml")
 	service := at(t, brokers["Service/disqo"], "spec").(object)
 	require.NotEqual(t, at(t, service, "selector", "app"), at(t, labels, "app"), "clients would be sent to the workers")
-	require.Equal(t, fmt.Sprint("disqo:", named(t, service, "ports", "port")["clients"]), d.env["DISQO_ADDRESS"])
-	require.Contains(t, at(t, brokers["Secret/disqo"], "stringData", "secret.conf"), "requirepass "+d.env["DISQO_PASSWORD"]+"\n")
+	require.Equal(t, fmt.Sprint("disqo:", named(t, service, "ports", "port")["clients"]), d.url(t).Host)
+	require.Contains(t, at(t, brokers["Secret/disqo"], "stringData", "secret.conf"), "requirepass "+d.password(t)+"\n")
 }
 
 // KEDA uses the documented query, and gives each job a handler.

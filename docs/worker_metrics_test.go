@@ -51,7 +51,7 @@ func requireServed(t *testing.T, metrics string, supervised bool) {
 func startSupervisor(t *testing.T) (*shop, *prometheus) {
 	t.Helper()
 	d := kubernetesWorker(t)
-	s := deploy(t, d, servertest.Start(t, "--requirepass", d.env["DISQO_PASSWORD"]).Addr)
+	s := deploy(t, d, servertest.Start(t, "--requirepass", d.password(t)).Addr)
 	s.awaitProbes(s.start("--processes=1"), d.probes)
 	return s, watchWorker(t, s.http)
 }

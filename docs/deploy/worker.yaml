@@ -1,5 +1,5 @@
 # Workers for the tasks of a Python application, beside the brokers of kubernetes.yaml. See docs/deploy/README.md.
-# Change the image, the command, the password and the sizes, then: kubectl apply -f worker.yaml
+# Change the image, the command, the URL and the sizes, then: kubectl apply -f worker.yaml
 apiVersion: v1
 kind: Secret
 metadata:
@@ -7,7 +7,7 @@ metadata:
   labels: {app: disqo-worker}
 type: Opaque
 stringData:
-  password: change-me
+  url: disqo://:change-me@disqo:7711
 ---
 apiVersion: apps/v1
 kind: Deployment
@@ -53,11 +53,9 @@ spec:
             - --log-outcomes
             - --http=:8000
           env:
-            # Your module passes these two to disqo.Client.
-            - {name: DISQO_ADDRESS, value: "disqo:7711"}
-            - name: DISQO_PASSWORD
+            - name: DISQO_URL
               valueFrom:
-                secretKeyRef: {name: disqo-worker, key: password}
+                secretKeyRef: {name: disqo-worker, key: url}
             - {name: PYTHONUNBUFFERED, value: "1"}
           ports:
             - {name: http, containerPort: 8000}

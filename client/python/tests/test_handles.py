@@ -59,7 +59,7 @@ def test_every_node_knows_the_state(cluster: List[Broker]) -> None:
 def test_a_silent_node_makes_no_task_gone(cluster: List[Broker]) -> None:
     job = cluster[0].run("ADDJOB", "default", '{"task": "work"}', 0, "REPLICATE", 1).decode()
     task = app_at(cluster[1], discover=False).task(name="work")(lambda: 1)
-    with cluster[0].frozen(), pytest.raises(disqo.DisqoError, match="INCOMPLETE"):
+    with cluster[0].frozen(), pytest.raises(disqo.Unanswered, match="INCOMPLETE"):
         task.handle(job).state()
 
 
@@ -70,7 +70,7 @@ def test_damaged_ids(broker: Broker) -> None:
     damaged = job.replace("+", " ")
     assert task.handle(damaged).state() == "queued" and app.batch_handle(damaged).id == job
     for text in job.replace("+", "%2B"), job[:-1], "":
-        with pytest.raises(disqo.DisqoError, match="BADID"):
+        with pytest.raises(ValueError, match="is not the id of a job"):
             task.handle(text).state()
 
 

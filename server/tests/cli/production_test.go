@@ -92,7 +92,9 @@ func checkRightsOfApp(sh *terminal) {
 	t := sh.t
 	sh.run(`app -e -h 10.0.0.2 SCHEDULE nightly "30 3 * * *" reports all 5000`)
 	require.Equal(t, "1\n", sh.run("app -h 10.0.0.2 UNSCHEDULE nightly"))
-	for _, command := range []string{"PAUSE mail all", "QPURGE mail", "QSET mail MAXTRIES 1", "FLUSHALL", "CONFIG GET requirepass",
+	sh.run("app -e -h 10.0.0.2 QSET reports MAXTRIES 1")
+	sh.run("app -e -h 10.0.0.2 QUNSET reports")
+	for _, command := range []string{"PAUSE mail all", "QPURGE mail", "FLUSHALL", "CONFIG GET requirepass",
 		"ACL SETUSER app +@all", "CLUSTER LEAVING yes", "BACKUP copy", "SHUTDOWN"} {
 		require.Contains(t, sh.run("app -h 10.0.0.2 "+command+" || true"), "NOPERM", command)
 	}

@@ -42,18 +42,19 @@ func TestRecipes(t *testing.T) {
 	setUp := sectionBlocks(t, "Set up", "console")
 	require.Len(t, setUp, 5)
 	outbox := sectionBlocks(t, "Enqueue with a commit", "console")
-	require.Len(t, outbox, 3)
-	tryAll := func(sh *terminal, relay string) {
+	require.Len(t, outbox, 2)
+	tryAll := func(sh *terminal) {
 		// This takes the place of the first block, whose pip needs the network.
 		sh.run(fmt.Sprintf("ln -s %s python\nexport PATH=$PWD:$PATH PYTHONPATH=%s/python PYTHONDONTWRITEBYTECODE=1 PYTHONUNBUFFERED=1",
 			python, packages(sh.t)))
 		sh.write("shop.py", sectionBlocks(sh.t, "Set up", "python")[0])
 		startPostgres(sh)
 		sh.run(outbox[0])
-		sh.start("relay", relay)
+		sh.start("relay", outbox[1])
 		n := newcomer{terminal: sh, workerCommand: setUp[3], demoCommand: setUp[4]}
 		n.tryPayment()
 		n.tryOthers()
+		n.tryDeclarations()
 		sh.stop("relay")
 	}
 	t.Run("laptop", func(t *testing.T) {
@@ -62,14 +63,14 @@ func TestRecipes(t *testing.T) {
 		sh.start("broker", setUp[1])
 		sh.run(`admin() { redis-cli -e -p 7711 "$@"; }`)
 		sh.until("admin PING")
-		tryAll(sh, outbox[1])
+		tryAll(sh)
 	})
 	t.Run("production", func(t *testing.T) {
 		t.Parallel()
 		sh := openTerminal(t, bin)
 		setUpProduction(sh)
 		sh.run(setUp[2])
-		tryAll(sh, outbox[2])
+		tryAll(sh)
 		require.Empty(t, strings.TrimSpace(sh.run("admin ACL LOG")), "nothing was denied")
 	})
 }
@@ -131,6 +132,20 @@ func (n newcomer) tryOthers() {
 
 	n.try(recipe{title: "Trace", worker: "[request-42] shipped order 7"})
 	require.Equal(t, 9, strings.Count(pageText(t, recipesPage), "\n## "), "the set-up, seven recipes, and failures")
+}
+
+// tryDeclarations checks that the application's own user may apply and remove what it declares.
+func (n newcomer) tryDeclarations() {
+	const apply = "python -m disqo shop:app --apply"
+	plain := n.read("shop.py")
+	n.write("shop.py", plain+`
+ship.periodic("yearly", "0 5 1 1 * Europe/Amsterdam", order=1)
+app.queue("mail", rate=(50, 1))
+`)
+	n.run(apply)
+	n.until("admin SCHEDULES | grep -q declared_by && admin QGET mail | grep -q rate")
+	n.write("shop.py", plain)
+	require.Contains(n.t, n.run(apply), "yearly")
 }
 
 // try runs a recipe, and returns the output of demo.py. If it can, it starts the worker afterwards, so that the outcome

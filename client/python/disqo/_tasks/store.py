@@ -2,9 +2,11 @@
 
 from typing import Any, Callable, Dict, List, Literal, Optional, Protocol
 
+import redis
+
 from .._connections.keys import cancel
 from ..client import Client
-from ..errors import InvalidValue, UnreadableTask, own_errors
+from ..errors import InvalidValue, Unanswered, UnreadableTask, code, own_errors, temporary
 from ..results import Outcome
 from ..task_format import Counts, read_body
 from .batch_state import BATCH_TASK, State, read_state
@@ -104,7 +106,14 @@ class BrokerStore:
 
     @own_errors()
     def state(self, job: str) -> TaskState:
-        shown = self._client._show_at_owner(job)
+        try:
+            shown = self._client._show_at_owner(job)
+        except redis.ResponseError as e:
+            if code(e) == "BADID":
+                raise InvalidValue(f"{job[:80]!r} is not the id of a job; in a URL, percent-encode the id") from e
+            if temporary(e):
+                raise Unanswered(f"the state of job {job} is not known now: {e}") from e
+            raise
         if shown.get("state") not in _STATES:
             return _OUTCOMES.get(shown.get("outcome", b""), "gone")
         state = _STATES[shown["state"]]
