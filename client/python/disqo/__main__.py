@@ -4,7 +4,6 @@ The exit status is 0 after a signal, 1 if the module or the worker fails, and 2 
 """
 
 import argparse
-import functools
 import importlib
 import os
 import sys
@@ -13,6 +12,7 @@ from ._command.console import UsageError
 from ._command.flags import LEVELS, add_flags
 from ._command.start import apply_declarations, start_worker
 from .app import App
+from .errors import DisqoError
 
 _DJANGO_HINT = ('add "disqo.django" to INSTALLED_APPS and run manage.py disqo_worker, or set DJANGO_SETTINGS_MODULE '
                 "and call django.setup() before the module imports models")
@@ -77,6 +77,15 @@ def _refuse_worker_flags(parser: argparse.ArgumentParser, args: argparse.Namespa
             raise UsageError(f"--apply starts no worker, so it does not take --{name.replace('_', '-')}")
 
 
+def _apply(app: App) -> int:
+    try:
+        print(apply_declarations(app))
+    except DisqoError as e:
+        print(f"cannot apply the declarations: {e}", file=sys.stderr)
+        return 1
+    return 0
+
+
 def main() -> int:
     """Return the exit status."""
     parser = _parser()
@@ -85,7 +94,7 @@ def main() -> int:
         _check_target(args.app)
         if args.apply:
             _refuse_worker_flags(parser, args)
-            return apply_declarations(_load(args.app), print, functools.partial(print, file=sys.stderr))
+            return _apply(_load(args.app))
         return start_worker(args, lambda: _load(args.app), exits=__name__ == "__main__")
     except UsageError as e:
         parser.error(str(e))

@@ -1,11 +1,10 @@
-"""What a command does after it has read its arguments. The functions return its exit status."""
+"""What a command does after it has read its arguments."""
 
 import argparse
 import sys
 from typing import Callable, List
 
 from ..app import App
-from ..errors import DisqoError
 from .flags import check_flags, wants_supervisor
 from .run import run_worker
 from .supervised import Link
@@ -15,7 +14,7 @@ from .supervisor import supervise
 def start_worker(args: argparse.Namespace, load: Callable[[], App], exits: bool) -> int:
     """Run a worker, or a supervisor that runs this process's command again and never calls load.
 
-    exits says that the process ends next, if need be by force. A wrong argument raises UsageError.
+    Return the exit status, or raise UsageError. exits says that the process ends next, if need be by force.
     """
     check_flags(args)
     link = Link.inherited(args)
@@ -32,14 +31,9 @@ def _own_command() -> List[str]:
     return [sys.executable, *getattr(sys, "orig_argv", ["python", *program, *sys.argv[1:]])[1:]]
 
 
-def apply_declarations(app: App, say: Callable[[str], object], complain: Callable[[str], object]) -> int:
-    """Apply an app's schedules and queue settings, and say what that has done."""
-    try:
-        removed = app.apply()
-    except DisqoError as e:
-        complain(f"cannot apply the declarations: {e}")
-        return 1
-    say(f"queues set: {', '.join(app._declarations.queues) or 'none'}")
-    say(f"schedules set: {', '.join(app._declarations.schedules) or 'none'}")
-    say(f"schedules removed: {', '.join(removed) or 'none'}")
-    return 0
+def apply_declarations(app: App) -> str:
+    """Apply an app's schedules and queue settings, and return lines that say what was done, or raise a DisqoError."""
+    removed = app.apply()
+    return (f"queues set: {', '.join(app._declarations.queues) or 'none'}\n"
+            f"schedules set: {', '.join(app._declarations.schedules) or 'none'}\n"
+            f"schedules removed: {', '.join(removed) or 'none'}")

@@ -1,0 +1,10 @@
+"""A Django project for the tests. plain has tasks of @app.task, and shop has those of django.tasks."""
+
+import os
+import sys
+
+from django.core.management import execute_from_command_line
+
+if __name__ == "__main__":
+    os.environ.setdefault("DJANGO_SETTINGS_MODULE", "settings")
+    execute_from_command_line(sys.argv)

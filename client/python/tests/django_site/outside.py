@@ -1,0 +1,8 @@
+"""A task that is in no installed app."""
+
+from shop.framework import task
+
+
+@task
+def stray():
+    pass

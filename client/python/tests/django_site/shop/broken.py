@@ -1,0 +1,3 @@
+"""A module that a worker cannot import."""
+
+raise RuntimeError("half a deploy")
