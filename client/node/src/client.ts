@@ -151,13 +151,14 @@ export class Client {
 
   /** Returns the fields of SHOW FULL by their names, or null if no node has the job. `body` and `result` are Buffers, other texts strings. */
   async show(id: string): Promise<Record<string, Reply | undefined> | null> {
+    word(id, 'the ID');
     const shown = await this.showAny(id);
     return shown?.state === 'acked' ? null : shown; // it has ended, but stays while a holder is down
   }
 
   /** @internal Works like `show`, but also for a job whose holders are being told of its end. */
   async showAny(id: string): Promise<Fields | null> {
-    word(id, 'the ID');
+    text(id, 'the ID'); // an empty one, as from a URL without it, gets BADID like other damage
     const reply = await this.execute('SHOW', id, 'FULL', 'CLUSTER');
     return reply === null ? null : fieldsOf(reply);
   }

@@ -61,7 +61,7 @@ test('an ID that a URL has damaged is found or refused', async (t) => {
   for (const [handle, original] of [[task.handle(damaged(id)), id], [app.batchHandle(damaged(batch.id)), batch.id]]) {
     assert.deepEqual([handle.id, await handle.state()], [original, 'queued']);
   }
-  for (const wrong of [encodeURIComponent(id), id.slice(0, -1), `${id} `, 'undefined', '7']) {
+  for (const wrong of [encodeURIComponent(id), id.slice(0, -1), `${id} `, 'undefined', '7', '']) {
     await assert.rejects(task.handle(wrong).state(), { code: 'BADID' });
   }
   await assert.rejects(task.handle(undefined).state(), /the ID must be a string/);
