@@ -185,7 +185,7 @@ func (c *Client) newAddition(ctx context.Context, queue string, options []Option
 		a.words = append(a.words, "DELAY", a.delay)
 	}
 	if waits := a.delay + a.backoffs(); waits > 0 && !a.hasTTL {
-		a.words = append(a.words, "TTL", min(waits+c.defaultTTL(ctx, queue), math.MaxUint32))
+		a.words = append(a.words, "TTL", min(waits+c.defaultsOf(ctx, queue).ttl, math.MaxUint32))
 	}
 	return a
 }

@@ -27,7 +27,7 @@ type Client struct {
 
 	nodes      nodes
 	isolation  isolation // shared by the workers of this client
-	ttls       queueTTLs
+	defaults   defaultsCache
 	answerTime time.Duration // for a reply, after what the broker may wait
 	start      func()        // runs once, at the first use
 	met        atomic.Bool   // a node has answered meetCluster

@@ -5,6 +5,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/disqo/disqo/client/internal/link"
 	"github.com/disqo/disqo/client/internal/pace"
 )
 
@@ -14,64 +15,85 @@ const (
 	defaultsMax = 1000        // queues in the cache
 )
 
-// queueTTLs caches the TTL that QSET has set for each queue.
-type queueTTLs struct {
-	mu      sync.Mutex
-	byQueue map[string]queueTTL
+// defaultsCache has the defaults that QSET has set for each queue.
+type defaultsCache struct {
+	mu        sync.Mutex
+	byQueue   map[string]queueDefaults
+	forgotten time.Time // a QGET that began earlier may have old values
 }
 
-type queueTTL struct {
-	seconds int64
-	until   time.Time // when QGET is repeated
-	asking  bool      // that has begun
+type queueDefaults struct {
+	ttl, keep int64     // in seconds
+	until     time.Time // when QGET is repeated
+	asking    bool      // that has begun
 }
 
-// defaultTTL returns the seconds that a job of this queue lives if its producer gives no TTL. It waits for the broker only if it has no
-// recent value.
-func (c *Client) defaultTTL(ctx context.Context, queue string) int64 {
-	cache := &c.ttls
+func init() {
+	link.QueueKeep = func(ctx context.Context, c any, queue string) int64 { return c.(*Client).defaultsOf(ctx, queue).keep }
+	link.ForgetSettings = func(c any) { c.(*Client).defaults.forget() }
+}
+
+func (cache *defaultsCache) forget() {
 	cache.mu.Lock()
-	ttl, known := cache.byQueue[queue]
-	overdue := time.Since(ttl.until)
-	refreshes := overdue >= 0 && overdue < staleTime && !ttl.asking
+	defer cache.mu.Unlock()
+	cache.byQueue = nil
+	cache.forgotten = time.Now()
+}
+
+// defaultsOf returns what a job of this queue gets if its producer gives no TTL or KEEP. It waits for the broker only if it has no
+// recent values.
+func (c *Client) defaultsOf(ctx context.Context, queue string) queueDefaults {
+	cache := &c.defaults
+	cache.mu.Lock()
+	d, known := cache.byQueue[queue]
+	overdue := time.Since(d.until)
+	refreshes := overdue >= 0 && overdue < staleTime && !d.asking
 	if refreshes {
-		cache.byQueue[queue] = queueTTL{seconds: ttl.seconds, until: ttl.until, asking: true}
+		d.asking = true
+		cache.byQueue[queue] = d
 	}
 	cache.mu.Unlock()
 	if overdue >= staleTime {
-		return c.askTTL(ctx, queue, ttl, known)
+		return c.askDefaults(ctx, queue, d, known)
 	}
 	if refreshes {
-		c.nodes.inBackground(func() { c.askTTL(c.nodes.open, queue, ttl, known) })
+		c.nodes.inBackground(func() { c.askDefaults(c.nodes.open, queue, d, known) })
 	}
-	return ttl.seconds
+	return d
 }
 
-// askTTL updates the cache. If QGET fails, it returns the last known value, or a day: a job must not be refused because the broker is older.
-func (c *Client) askTTL(ctx context.Context, queue string, ttl queueTTL, known bool) int64 {
-	cache := &c.ttls
-	ttl.asking = false
+// askDefaults updates the cache. If QGET fails, it returns the last known values, or a TTL of a day: a job must not be refused because the
+// broker is older.
+func (c *Client) askDefaults(ctx context.Context, queue string, d queueDefaults, known bool) queueDefaults {
+	cache := &c.defaults
+	d.asking = false
+	asked := time.Now()
 	reply, err := c.Do(ctx, "QGET", queue)
 	if !known || classify(err) == answered {
-		ttl.seconds = whole(usualTTL)
+		d = queueDefaults{ttl: whole(usualTTL)}
 	}
 	if list, ok := reply.([]any); ok {
-		if seconds, ok := parseFields(list).numbers["ttl"]; ok {
-			ttl.seconds = seconds
+		settings := parseFields(list).numbers
+		d.keep = settings["keep"]
+		if seconds, ok := settings["ttl"]; ok {
+			d.ttl = seconds
 		}
 	}
 	if !known && classify(err) != answered { // a guess must not outlast the outage
-		return ttl.seconds
+		return d
 	}
-	ttl.until = time.Now().Add(pace.Settings)
+	d.until = time.Now().Add(pace.Settings)
 	if isRefusal(err) {
-		ttl.until = time.Now().Add(refusalTime)
+		d.until = time.Now().Add(refusalTime)
 	}
 	cache.mu.Lock()
 	defer cache.mu.Unlock()
-	if cache.byQueue == nil || len(cache.byQueue) >= defaultsMax {
-		cache.byQueue = map[string]queueTTL{}
+	if asked.Before(cache.forgotten) {
+		return d
 	}
-	cache.byQueue[queue] = ttl
-	return ttl.seconds
+	if cache.byQueue == nil || len(cache.byQueue) >= defaultsMax {
+		cache.byQueue = map[string]queueDefaults{}
+	}
+	cache.byQueue[queue] = d
+	return d
 }

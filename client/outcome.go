@@ -166,7 +166,7 @@ func (h *handler) outlast(ctx context.Context, j *Job, shown fields, known bool,
 	if j.hasDeadline() || left > whole(d) || errors.Is(context.Cause(ctx), ErrLeaseLost) {
 		return
 	}
-	ttl := min(whole(d)+h.w.Client.defaultTTL(ctx, j.Queue), math.MaxUint32)
+	ttl := min(whole(d)+h.w.Client.defaultsOf(ctx, j.Queue).ttl, math.MaxUint32)
 	j.revision.ttl = max(j.revision.ttl, time.Duration(ttl)*time.Second)
 	j.revision.instead = func() verdict { return h.replace(ctx, j, shown, d) }
 }

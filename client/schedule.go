@@ -3,7 +3,7 @@ package client
 import "context"
 
 // Schedule lets the cluster add a job at certain times, with the options of Add. when is a cron expression ("30 3 * * *",
-// with a time zone "CRON_TZ=Europe/Berlin 30 3 * * *"), "@daily" and the like, or "@every 90s". A schedule with the same
+// with a time zone "30 3 * * * Europe/Berlin"), "@daily" and the like, or "@every 90s". A schedule with the same
 // name is replaced, so a program can set its schedules each time it starts.
 func (c *Client) Schedule(ctx context.Context, name, when, queue string, body []byte, options ...Option) error {
 	words := c.newAddition(ctx, queue, options).command(queue, body)

@@ -20,6 +20,7 @@ import (
 	"github.com/redis/go-redis/v9"
 
 	"github.com/disqo/disqo/client"
+	"github.com/disqo/disqo/client/internal/link"
 	"github.com/disqo/disqo/server"
 	"github.com/disqo/disqo/server/config"
 	"github.com/disqo/disqo/server/node/clock"
@@ -98,9 +99,15 @@ func (b *Broker) Close() error {
 }
 
 // Client returns a client for the broker. It is closed at the end of the test.
+//
+// If a task.App has this client, EnqueueTx inserts its row and also adds the job at once, in place of the relay.
 func (b *Broker) Client(t testing.TB) *client.Client {
 	c := b.connect()
-	t.Cleanup(func() { _ = c.Close() })
+	link.TestClients.Store(c, nil)
+	t.Cleanup(func() {
+		link.TestClients.Delete(c)
+		_ = c.Close()
+	})
 	return c
 }
 

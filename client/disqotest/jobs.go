@@ -11,7 +11,10 @@ import (
 // job is what the broker shows of a job.
 type job struct {
 	queue, body string
-	created     int64 // in nanoseconds since 1970
+	key, group  string
+	priority    uint32
+	delay       time.Duration // with which it was added
+	created     int64         // in nanoseconds since 1970
 	delayed     bool
 	dueIn       time.Duration // if it is delayed
 }
@@ -19,7 +22,7 @@ type job struct {
 // unfinished returns the jobs that wait or run.
 func unfinished(ctx context.Context, c *client.Client) (jobs []job, err error) {
 	for cursor := any("0"); ; {
-		reply, err := c.Do(ctx, "JSCAN", cursor, "COUNT", 1000, "STATE", "queued", "STATE", "active", "STATE", "delayed", "REPLY", "all", "CLUSTER")
+		reply, err := c.Do(ctx, "JSCAN", cursor, "COUNT", 1000, "STATE", "queued", "STATE", "active", "STATE", "delayed", "REPLY", "full", "CLUSTER")
 		if err != nil {
 			return nil, err
 		}
@@ -45,6 +48,12 @@ func parseJob(shown any) (j job) {
 	}
 	j.queue, _ = fields["queue"].(string)
 	j.body, _ = fields["body"].(string)
+	j.key, _ = fields["unique"].(string)
+	j.group, _ = fields["group"].(string)
+	priority, _ := fields["priority"].(int64)
+	j.priority = uint32(priority)
+	seconds, _ := fields["delay"].(int64)
+	j.delay = time.Duration(seconds) * time.Second
 	j.created, _ = fields["ctime"].(int64)
 	j.delayed = fields["state"] == "delayed"
 	milliseconds, _ := fields["next-requeue-within"].(int64)

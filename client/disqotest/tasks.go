@@ -3,43 +3,16 @@ package disqotest
 import (
 	"cmp"
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"regexp"
 	"slices"
 	"sync/atomic"
-	"testing"
 	"time"
 
 	"github.com/disqo/disqo/client"
 	"github.com/disqo/disqo/client/task"
 )
-
-// Enqueued returns the arguments of a task's jobs that wait or run, the oldest first. It includes delayed jobs. The tasks of a batch
-// become jobs only when a worker has begun the batch.
-func Enqueued[A any](t testing.TB, b *Broker, which *task.Task[A]) (all []A) {
-	t.Helper()
-	c := b.connect()
-	defer c.Close()
-	jobs, err := unfinished(t.Context(), c)
-	if err != nil {
-		t.Fatal(err)
-	}
-	slices.SortFunc(jobs, func(a, b job) int { return cmp.Compare(a.created, b.created) })
-	for _, j := range jobs {
-		var m task.Message
-		if json.Unmarshal([]byte(j.body), &m) != nil || m.Task != which.Name() {
-			continue
-		}
-		var args A
-		if err := json.Unmarshal(m.Args, &args); len(m.Args) > 0 && err != nil {
-			t.Fatalf("cannot read the arguments of task %q: %v", m.Task, err)
-		}
-		all = append(all, args)
-	}
-	return all
-}
 
 // clockMovesMax ends a run in which tasks enqueue or postpone themselves for ever.
 const clockMovesMax = 10_000

@@ -11,10 +11,13 @@ import (
 	"github.com/disqo/disqo/client/internal/taskname"
 )
 
-// App enqueues tasks, and runs those that are registered with it. Set its fields and register the tasks before the first use. After
-// that, it is safe for concurrent use.
+// App enqueues tasks, and runs those that are registered with it. Set its fields, register the tasks and make the declarations before
+// the first use. After that, it is safe for concurrent use.
 type App struct {
 	Client *client.Client
+
+	// Name tells the schedules of this application from those of others in the cluster. Only [App.Apply] needs it.
+	Name string
 
 	// OnEnqueue surrounds each Enqueue. For the tasks of a batch, next only stores the message in the batch.
 	OnEnqueue []Middleware
@@ -25,8 +28,9 @@ type App struct {
 	// Outbox is the table for [Task.EnqueueTx]. "" means disqo_outbox.
 	Outbox string
 
-	tasks  map[string]registered
-	queues []string
+	tasks    map[string]registered
+	queues   []string
+	declared declarations
 }
 
 type registered struct {
@@ -45,7 +49,11 @@ func (t *Task[A]) Register(app *App, run func(ctx context.Context, args A) error
 	}
 	app.tasks[t.name] = registered{t.defaults.timeLimit, func(ctx context.Context, encoded json.RawMessage) error {
 		var args A
-		if err := json.Unmarshal(encoded, &args); err != nil {
+		err := json.Unmarshal(encoded, &args)
+		if err == nil && t.signature != nil {
+			err = t.signature.check(encoded)
+		}
+		if err != nil {
 			return client.NotReady(fmt.Errorf("cannot read the arguments of task %q: %w", t.name, err))
 		}
 		return run(ctx, args)

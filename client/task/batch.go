@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/disqo/disqo/client"
+	"github.com/disqo/disqo/client/internal/link"
 )
 
 // MaxBatch is the largest number of tasks in a batch.
@@ -22,7 +23,7 @@ const (
 	batchRetry = 30 * time.Second
 	batchTries = 25
 	batchTTL   = 7 * 24 * time.Hour
-	batchKeep  = 24 * time.Hour
+	batchKeep  = 24 * time.Hour // unless its queue has a longer one
 )
 
 // Counts say how the tasks of a batch have ended. The others are not finished.
@@ -76,6 +77,7 @@ func (a *App) Batch(ctx context.Context, tasks []Call, then Call, options ...Opt
 	if err != nil {
 		return nil, err
 	}
+	o.Keep = max(seconds(batchKeep), link.QueueKeep(ctx, a.Client, o.queue))
 	body, err := state.body()
 	if err != nil {
 		return nil, err
@@ -137,13 +139,12 @@ func (s *batchState) appendPart(p part) {
 func batchOptions(queue string, given []Option) (options, error) {
 	o, err := options{queue: queue}.with(given)
 	onlyTimes := o.jobOptions == jobOptions{Delay: o.Delay, At: o.At}
-	if !onlyTimes || o.replace {
+	if !onlyTimes || o.replace || o.catchUp {
 		err = cmp.Or(err, errors.New("disqo: a batch takes only Queue, Delay, At and Unique: give other options to its tasks"))
 	}
 	o.Retry = seconds(batchRetry)
 	o.MaxTries = batchTries
 	o.TTL = seconds(o.wait() + batchTTL)
-	o.Keep = seconds(batchKeep)
 	return o, err
 }
 

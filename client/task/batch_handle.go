@@ -21,11 +21,12 @@ type BatchHandle struct {
 	app *App
 }
 
-// BatchHandle returns the handle of a batch by its ID, for example in a later request.
-func (a *App) BatchHandle(id string) *BatchHandle { return &BatchHandle{ID: id, app: a} }
+// BatchHandle returns the handle of a batch by its ID, for example in a later request. A space in the ID counts as a plus.
+func (a *App) BatchHandle(id string) *BatchHandle { return &BatchHandle{ID: repairID(id), app: a} }
 
 // Wait waits until all tasks have ended and the final one is enqueued, or ctx ends. The error is [ErrGone] if the batch was cancelled,
-// or has ended more than a day ago. It is [ErrDead] if the workers could not add its tasks.
+// or is no longer kept: that is a day after its end, or the longer KEEP of its queue.
+// It is [ErrDead] if the workers could not add its tasks.
 func (b *BatchHandle) Wait(ctx context.Context) (Counts, error) {
 	counts := Counts{Total: -1}
 	if err := b.app.Handle(b.ID).Wait(ctx, &counts); err != nil {

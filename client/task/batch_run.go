@@ -10,8 +10,6 @@ import (
 	"strings"
 	"time"
 
-	"github.com/redis/go-redis/v9"
-
 	"github.com/disqo/disqo/client"
 )
 
@@ -80,7 +78,7 @@ func (s *batchState) pause() time.Duration {
 // addParts adds the tasks of the parts, and moves their IDs to Waiting. A part stays if one of its tasks was refused.
 func (a *App) addParts(ctx context.Context, batchID string, s *batchState) (changed bool, err error) {
 	refused := map[string]bool{} // by queue
-	tries, err := a.defaultTries(ctx, s.Parts)
+	defaults, err := a.defaultsByQueue(ctx, s.Parts)
 	if err != nil {
 		return false, err
 	}
@@ -93,7 +91,7 @@ func (a *App) addParts(ctx context.Context, batchID string, s *batchState) (chan
 				kept = append(kept, p)
 			} else {
 				sent = append(sent, p)
-				jobs = append(jobs, p.jobs(batchID, tries[p.Queue])...)
+				jobs = append(jobs, p.jobs(batchID, defaults[p.Queue])...)
 			}
 		}
 		ids, errs := a.Client.AddEach(ctx, jobs)
@@ -116,29 +114,29 @@ func (a *App) addParts(ctx context.Context, batchID string, s *batchState) (chan
 	return changed, err
 }
 
-// defaultTries returns the MAXTRIES for tasks that have none, by queue. It is 0 if the queue has its own.
-func (a *App) defaultTries(ctx context.Context, parts []part) (map[string]int, error) {
-	tries := map[string]int{}
+// defaultsByQueue reads the settings of each queue that has a part without its own MAXTRIES or KEEP.
+func (a *App) defaultsByQueue(ctx context.Context, parts []part) (map[string]queueDefaults, error) {
+	byQueue := map[string]queueDefaults{}
 	for _, p := range parts {
-		if _, known := tries[p.Queue]; known || p.Options.MaxTries > 0 {
+		hasOwn := p.Options.MaxTries > 0 && p.Options.Keep > 0
+		if _, known := byQueue[p.Queue]; known || hasOwn {
 			continue
 		}
-		reply, err := a.Client.Do(ctx, "QGET", p.Queue)
-		if err != nil && !errors.Is(err, redis.Nil) {
-			return nil, fmt.Errorf("cannot read the settings of queue %q: %w", p.Queue, err)
+		defaults, err := readDefaults(ctx, a.Client, p.Queue)
+		if err != nil {
+			return nil, err
 		}
-		tries[p.Queue] = taskTries
-		if limit, _ := field(reply, "maxtries").(int64); limit > 0 {
-			tries[p.Queue] = 0
-		}
+		byQueue[p.Queue] = defaults
 	}
-	return tries, nil
+	return byQueue, nil
 }
 
-func (p part) jobs(batchID string, defaultTries int) []client.NewJob {
+func (p part) jobs(batchID string, queue queueDefaults) []client.NewJob {
 	o := p.Options
-	o.MaxTries = cmp.Or(o.MaxTries, defaultTries)
-	o.Keep = max(o.Keep, seconds(batchKeep))
+	if o.MaxTries == 0 && queue.maxTries == 0 {
+		o.MaxTries = taskTries
+	}
+	o.Keep = max(cmp.Or(o.Keep, queue.keep), seconds(batchKeep))
 	shared := slices.Clip(append(o.forAdd(), client.FollowUp()))
 	jobs := make([]client.NewJob, len(p.Bodies))
 	for i, body := range p.Bodies {

@@ -9,5 +9,5 @@
 //	app.Worker().RunUntilSignal(ctx)
 //
 // It is a layer on package client, and follows docs/reference/tasks.md. To read the code, start with task.go for the way to the broker,
-// and with app.go for the way back.
+// and with app.go for the way back. declare.go and apply.go have what an application sends at a deploy.
 package task

@@ -14,6 +14,8 @@ type Option func(*options)
 type options struct {
 	queue     string
 	timeLimit time.Duration
+	strict    bool
+	catchUp   bool
 	jobOptions
 	keyOptions
 }
@@ -46,6 +48,14 @@ func Queue(name string) Option { return func(o *options) { o.queue = name } }
 // TimeLimit is how long the task may run, in place of the TimeLimit of its worker. Then its context ends, and it has failed.
 // It is for [New] only.
 func TimeLimit(d time.Duration) Option { return func(o *options) { o.timeLimit = d } }
+
+// Strict keeps a worker from running the task if an argument is missing, as after a rename. The worker then gives the job back, as it does
+// with arguments that it cannot read. Pointers, and fields with omitempty or omitzero, are optional. The fields of nested structs are not
+// checked, unless they are embedded. It is for [New] only.
+func Strict() Option { return func(o *options) { o.strict = true } }
+
+// CatchUp lets a schedule add one job for the runs that it has missed while no node was up. It is for [Task.Periodic] and [Task.Schedule] only.
+func CatchUp() Option { return func(o *options) { o.catchUp = true } }
 
 // Delay runs the task after this time.
 func Delay(d time.Duration) Option {
@@ -98,7 +108,7 @@ func Retry(d time.Duration) Option { return func(o *options) { o.Retry = seconds
 // TTL is how long the task exists, even if nobody has run it. See [client.TTL].
 func TTL(d time.Duration) Option { return func(o *options) { o.TTL = seconds(d) } }
 
-// Keep is how long the broker keeps the outcome and result of the task. [Handle.Wait] needs it.
+// Keep is how long the broker keeps the outcome and result of the task. [Handle.Wait] needs it, unless the queue has KEEP.
 func Keep(d time.Duration) Option { return func(o *options) { o.Keep = seconds(d) } }
 
 func seconds(d time.Duration) int64 { return max(0, int64(math.Ceil(d.Seconds()))) }
@@ -108,6 +118,7 @@ func duration(seconds int64) time.Duration { return time.Duration(seconds) * tim
 // with returns the options of one call.
 func (o options) with(more []Option) (options, error) {
 	limit := o.timeLimit
+	strict := o.strict
 	if len(more) > 0 {
 		changed := o // only this copy needs the heap
 		for _, set := range more {
@@ -118,6 +129,8 @@ func (o options) with(more []Option) (options, error) {
 	switch {
 	case o.timeLimit != limit:
 		return o, errors.New("disqo: only the worker knows a TimeLimit: give it to task.New")
+	case o.strict != strict:
+		return o, errors.New("disqo: only the worker checks the arguments: give Strict to task.New")
 	case o.queue == "":
 		return o, errors.New("disqo: the Queue of a task needs a name")
 	case o.replace && o.key == "":

@@ -8,6 +8,8 @@ import (
 	"strconv"
 	"strings"
 	"time"
+
+	"github.com/disqo/disqo/client/internal/link"
 )
 
 // Tx is a transaction of the application's database. [Postgres] and [MySQL] make one.
@@ -39,6 +41,8 @@ var tableName = regexp.MustCompile(`^([A-Za-z_]\w*\.)?[A-Za-z_]\w*$`)
 
 // EnqueueTx inserts the task into the outbox, so that it becomes a job if the transaction commits. That needs a running disqo-outbox, but
 // no Client in app. There is no handle, because the job has no ID yet: give the task a key to find it later.
+//
+// If the Client of app comes from package disqotest, the task also becomes a job at once, even if the transaction is rolled back.
 func (t *Task[A]) EnqueueTx(ctx context.Context, app *App, tx Tx, args A, options ...Option) error {
 	table := cmp.Or(app.Outbox, usualOutbox)
 	if !tableName.MatchString(table) {
@@ -54,7 +58,11 @@ func (t *Task[A]) EnqueueTx(ctx context.Context, app *App, tx Tx, args A, option
 		for i := range places {
 			places[i] = tx.placeholder(i + 1)
 		}
-		return tx.exec(ctx, fmt.Sprintf("INSERT INTO %s (%s) VALUES (%s)", table, strings.Join(columns, ", "), strings.Join(places, ", ")), values...)
+		err := tx.exec(ctx, fmt.Sprintf("INSERT INTO %s (%s) VALUES (%s)", table, strings.Join(columns, ", "), strings.Join(places, ", ")), values...)
+		if _, inTest := link.TestClients.Load(app.Client); inTest && err == nil {
+			_, err = app.Client.Add(ctx, call.options.queue, body, call.options.forAdd()...)
+		}
+		return err
 	})
 }
 

@@ -4,23 +4,27 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"reflect"
 	"slices"
 	"strings"
+
+	"github.com/disqo/disqo/client"
 )
 
 // Task is the definition of a task with arguments of type A, which is a struct that encoding/json can encode. Producers and workers
 // share it, usually as a variable of a package.
 type Task[A any] struct {
-	name     string
-	start    []byte // of a body, up to the arguments
-	defaults options
+	name      string
+	start     []byte // of a body, up to the arguments
+	defaults  options
+	signature *signature // nil unless the task is Strict
 }
 
 // reservedPrefix begins the names of the tasks that every worker knows.
 const reservedPrefix = "disqo."
 
 // New defines a task. Keep its name when the code moves, because waiting jobs have it. New panics if the name is empty or begins
-// with "disqo.".
+// with "disqo.", and if [Strict] cannot check the type A.
 func New[A any](name string, defaults ...Option) *Task[A] {
 	if name == "" || strings.HasPrefix(name, reservedPrefix) {
 		panic(fmt.Sprintf("disqo: a task cannot have the name %q: choose one that does not begin with %q", name, reservedPrefix))
@@ -30,6 +34,12 @@ func New[A any](name string, defaults ...Option) *Task[A] {
 	t.start = fmt.Appendf(nil, `{"task":%s,"args":`, quoted)
 	for _, set := range defaults {
 		set(&t.defaults)
+	}
+	if t.defaults.strict {
+		var err error
+		if t.signature, err = signatureOf(reflect.TypeFor[A]()); err != nil {
+			panic(fmt.Sprintf("disqo: task %q cannot be Strict: %v", name, err))
+		}
 	}
 	return t
 }
@@ -43,7 +53,10 @@ func (t *Task[A]) Enqueue(ctx context.Context, app *App, args A, options ...Opti
 	call := t.Call(args, options...)
 	err := app.send(ctx, call, func(ctx context.Context, body []byte) error {
 		id, err := app.Client.Add(ctx, call.options.queue, body, call.options.forAdd()...)
-		h = &Handle{ID: id, client: app.Client, forgotten: call.options.Keep == 0}
+		h = &Handle{ID: id, client: app.Client}
+		if call.options.Keep == 0 {
+			h.unkeptIn = call.options.queue
+		}
 		return err
 	})
 	if err != nil {
@@ -52,20 +65,37 @@ func (t *Task[A]) Enqueue(ctx context.Context, app *App, args A, options ...Opti
 	return h, nil
 }
 
-// Schedule lets the cluster enqueue the task at certain times, as [client.Client.Schedule] does. It runs no middleware.
+// Schedule lets the cluster enqueue the task at certain times, as [client.Client.Schedule] does. It runs no middleware. The schedule stays
+// until it is deleted; use [Task.Periodic] for one that follows your code.
 func (t *Task[A]) Schedule(ctx context.Context, app *App, name, when string, args A, options ...Option) error {
 	call := t.Call(args, options...)
-	if call.err != nil {
-		return call.err
+	if err := call.checkForSchedule(); err != nil {
+		return err
 	}
-	if call.options.At != 0 {
+	return app.schedule(ctx, name, when, call, "")
+}
+
+func (c Call) checkForSchedule() error {
+	if c.err == nil && c.options.At != 0 {
 		return errors.New("disqo: a schedule has its own times: leave out At")
 	}
-	body, err := encode(call.message)
+	return c.err
+}
+
+// schedule creates or replaces a schedule. declaredBy is "" unless Apply does that.
+func (a *App) schedule(ctx context.Context, name, when string, call Call, declaredBy string) error {
+	body, err := encode(struct {
+		*Message
+		DeclaredBy string `json:"declared_by,omitempty"`
+	}{call.message, declaredBy})
 	if err != nil {
 		return err
 	}
-	return app.Client.Schedule(ctx, name, when, call.options.queue, body, call.options.forAdd()...)
+	options := call.options.forAdd()
+	if call.options.catchUp {
+		options = append(options, client.CatchUp())
+	}
+	return a.Client.Schedule(ctx, name, when, call.options.queue, body, options...)
 }
 
 // Find returns the unfinished job that has this key in the task's queue, or nil. See [client.Client.Find].
@@ -107,6 +137,9 @@ func (a *App) send(ctx context.Context, call Call, deliver func(ctx context.Cont
 	}
 	if call.message == nil {
 		return errors.New("disqo: a Call is empty: make it with the method Call of a task")
+	}
+	if call.options.catchUp {
+		return errors.New("disqo: CatchUp is for a schedule: give it only to Periodic or Schedule")
 	}
 	if len(a.OnEnqueue) == 0 { // the encoder would scan the arguments again
 		return deliver(ctx, slices.Concat(call.start, call.message.Args, []byte("}")))

@@ -179,7 +179,8 @@ func TestBrokersInTestsHaveFourThreads(t *testing.T) {
 // go mod tidy gives a program the modules of the packages that it imports, and also those of their tests.
 func TestClientNeedsNoModuleOfTheBroker(t *testing.T) {
 	t.Parallel()
-	light := []string{"./client", "./client/brokerurl", "./client/task", "./client/internal/pace", "./client/internal/taskname", "./server/tests/examples"}
+	light := []string{"./client", "./client/brokerurl", "./client/task", "./client/internal/link", "./client/internal/pace",
+		"./client/internal/taskname", "./server/tests/examples"}
 	for _, p := range goList[pkg](t, "GOOS=linux", light...) {
 		for _, imported := range slices.Concat(p.Imports, p.TestImports, p.XTestImports) {
 			isStandard := !strings.Contains(imported, ".")

@@ -1,0 +1,81 @@
+package task
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+
+	"github.com/redis/go-redis/v9"
+
+	"github.com/disqo/disqo/client"
+)
+
+// State says where a task or a batch is.
+type State string
+
+// The states.
+const (
+	StateQueued   State = "queued"   // it waits for a worker
+	StateDelayed  State = "delayed"  // it waits until it is due
+	StateRunning  State = "running"  // a worker has it, or a lost worker's lease has not yet expired
+	StateRetrying State = "retrying" // it has failed or postponed itself, and waits for its next try
+	StateDone     State = "done"     // it has succeeded, and is kept
+	StateDead     State = "dead"     // it has failed for good
+	StateGone     State = "gone"     // it was cancelled or replaced, has expired, or has ended and is not kept
+)
+
+// State returns the state of the task without waiting for its end. To see [StateDone], the task or its queue needs [Keep]. If a silent node
+// may have the task, the error is [client.ErrUnanswered]. The user needs +show.
+func (h *Handle) State(ctx context.Context) (State, error) {
+	shown, err := h.client.Do(ctx, "SHOW", h.ID, "FULL", "CLUSTER")
+	switch {
+	case errors.Is(err, redis.Nil):
+		return StateGone, nil
+	case redis.HasErrorPrefix(err, "INCOMPLETE"):
+		return "", errors.Join(client.ErrUnanswered, err)
+	case err != nil:
+		return "", err
+	}
+	return stateOf(shown), nil
+}
+
+// State is like [Handle.State]. A batch is running from its first delivery to its end.
+func (b *BatchHandle) State(ctx context.Context) (State, error) { return b.app.Handle(b.ID).State(ctx) }
+
+// stateOf reads a reply to SHOW FULL.
+func stateOf(shown any) State {
+	switch state := field(shown, "state"); {
+	case state == "finished" || state == "acked":
+		return endState(field(shown, "outcome"))
+	case state == "dead":
+		return StateDead
+	case state == "active" || isBatchUnderWay(shown):
+		return StateRunning
+	case state != "delayed":
+		return StateQueued
+	case field(shown, "backing-off") == int64(1):
+		return StateRetrying
+	}
+	return StateDelayed
+}
+
+// endState gets nil for a job without KEEP, which the nodes are about to forget.
+func endState(outcome any) State {
+	switch outcome {
+	case "done":
+		return StateDone
+	case "failed":
+		return StateDead
+	}
+	return StateGone
+}
+
+// isBatchUnderWay reports whether a job is a batch that has begun. It postpones itself between two looks at its tasks.
+func isBatchUnderWay(shown any) bool {
+	body, _ := field(shown, "body").(string)
+	var m struct {
+		Task string
+		Args struct{ Changed int64 }
+	}
+	return json.Unmarshal([]byte(body), &m) == nil && m.Task == batchTask && m.Args.Changed != 0
+}
