@@ -6,6 +6,7 @@
 //	echo TEXT  Enqueue the task echo with this text and the number 2^53-1, and print its result as JSON.
 //	batch N    Enqueue a batch of the tasks child 0 to N-1 with the final task report, and print the batch's ID.
 //	wait ID    Print the counts of a batch as JSON when it has ended.
+//	apply NAME Declare one schedule for an application that has the queue's name, apply it, and print the removed schedules.
 //
 // All tasks are in that queue and have RETRY 3. Middleware gives each the header "from" with the driver's language.
 //

@@ -43,6 +43,23 @@ func TestEachLanguageRunsTheTasksOfAll(t *testing.T) {
 	}
 }
 
+// The name of an application decides which schedules it removes, whatever language has declared them.
+func TestApplyInEachLanguage(t *testing.T) {
+	t.Parallel()
+	drivers := prepareDrivers(t)
+	addrs := []string{servertest.Exec(t).Addr}
+	shop := &app{t: t, drivers: drivers, addrs: addrs, queue: "shop"}
+	billing := &app{t: t, drivers: drivers, addrs: addrs, queue: "billing"}
+	previous := ""
+	for i, language := range languages {
+		require.Equal(t, previous, shop.call(language, "apply", language))
+		previous = language
+		next := languages[(i+1)%len(languages)]
+		require.Empty(t, billing.call(next, "apply", "invoices"))
+	}
+	require.Equal(t, "invoices", billing.call("python", "apply", "reminders"))
+}
+
 func counts(size int) string {
 	return fmt.Sprintf(`{"total": %d, "done": %d, "dead": %d, "unknown": 0}`, size, size-size/100, size/100)
 }

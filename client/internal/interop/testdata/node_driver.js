@@ -4,7 +4,7 @@
 const { App, Bury, Client } = require('disqo');
 
 const [addresses, queue, mode, argument] = process.argv.slice(2);
-const app = new App(new Client({ addresses: addresses.split(',') }));
+const app = new App(new Client({ addresses: addresses.split(',') }), { name: queue });
 const defaults = { queue, retry: 3, keep: 3600 };
 
 app.onEnqueue((message, next) => {
@@ -40,6 +40,10 @@ const modes = {
   },
   async wait() {
     console.log(JSON.stringify(await app.batchHandle(argument).result()));
+  },
+  async apply() {
+    child.periodic(argument, '0 5 * * * Europe/Amsterdam', { n: 2 });
+    console.log((await app.apply()).join(' '));
   },
 };
 

@@ -13,7 +13,7 @@ import disqo  # noqa: E402
 ADDRESSES, QUEUE, MODE = sys.argv[1:4]
 ARGUMENT = sys.argv[-1]
 
-app = disqo.App(disqo.Client(*ADDRESSES.split(",")))
+app = disqo.App(disqo.Client(*ADDRESSES.split(",")), name=QUEUE)
 
 
 def say(*words):
@@ -55,3 +55,6 @@ elif MODE == "batch":
 elif MODE == "wait":
     ended = app.batch_handle(ARGUMENT).result()
     say(json.dumps({name: getattr(ended, name) for name in ("total", "done", "dead", "unknown")}))
+elif MODE == "apply":
+    child.periodic(ARGUMENT, "0 5 * * * Europe/Amsterdam", n=2)
+    say(*app.apply())

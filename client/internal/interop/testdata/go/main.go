@@ -73,6 +73,12 @@ func main() {
 		counts, err := app.BatchHandle(argument).Wait(ctx)
 		check(err)
 		check(json.NewEncoder(os.Stdout).Encode(counts))
+	case "apply":
+		app.Name = os.Args[2]
+		child.Periodic(app, argument, "0 5 * * * Europe/Amsterdam", childArgs{2})
+		removed, err := app.Apply(ctx)
+		check(err)
+		fmt.Println(strings.Join(removed, " "))
 	}
 }
 
