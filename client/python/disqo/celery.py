@@ -15,7 +15,6 @@ import time
 import weakref
 from fnmatch import fnmatchcase
 from typing import Any, Dict, Iterator, List, Optional, Sequence, Union
-from urllib.parse import urlsplit
 from uuid import uuid4
 
 import redis
@@ -39,6 +38,7 @@ from ._kombu.message import USUAL_PRIORITY, decode, is_reply, is_result, one_cal
 from ._kombu.options import of_client, warn_of_ignored, without_empty
 from ._kombu.routing import Routing
 from ._kombu.turns import Turns
+from ._kombu.url import addresses_of, broker_url as broker_url, extend_kombu  # noqa: F401  for applications
 from ._worker.leases import Leases, repeats
 from ._worker.reasons import reason_of
 from .client import Client
@@ -46,6 +46,8 @@ from .errors import NODE_FAILURES, Action, QueueFull, Unanswered, action, code
 from .job import Job, jobs_of
 
 log = logging.getLogger("disqo")
+
+extend_kombu()
 
 _ADD_TIME = 5.0  # seconds in which the broker must have the copies of a job
 _MOVE_TIME = 1.0  # seconds for which basic_get waits for a job that it has seen at some node
@@ -472,7 +474,7 @@ class Transport(virtual.Transport):  # type: ignore[misc]
         version.warn_if_untested()
         client.transport_options = without_empty(client.transport_options)
         super().__init__(client, **kwargs)
-        addresses, settings = _addresses(client), of_client(client, self.tls)
+        addresses, settings = addresses_of(client), of_client(client, self.tls)
         self.disqo = _shared_client(addresses, settings)
         self.spread = bool(settings.pop("spread", False))
         self.ordered_disqo = _shared_client(addresses, settings) if self.spread else self.disqo
@@ -555,12 +557,3 @@ def _shared_client(addresses: List[str], settings: Dict[str, Any]) -> Client:
     if client is None:
         client = _clients[key] = Client(*addresses, **settings)
     return client
-
-
-def _addresses(client: Any) -> List[str]:
-    """Return the nodes in broker_url: the current one first."""
-    found = [f"{client.hostname or '127.0.0.1'}:{client.port or DEFAULT_PORT}"]
-    for url in (url for url in client.alt if url):
-        parts = urlsplit(url if "://" in url else "//" + url)
-        found.append(f"{parts.hostname or '127.0.0.1'}:{parts.port or DEFAULT_PORT}")
-    return found

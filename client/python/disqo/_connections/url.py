@@ -8,7 +8,7 @@ import ipaddress
 import os
 import re
 import ssl
-from typing import Any, Callable, Dict, List, NamedTuple, Optional, Tuple, TypeVar, cast
+from typing import Any, Callable, Collection, Dict, List, NamedTuple, Optional, Tuple, TypeVar, cast
 from urllib.parse import unquote
 
 from ..errors import InvalidValue
@@ -45,10 +45,10 @@ def from_environment() -> str:
 def parse(text: str) -> URL:
     """Return the parts of a URL. The caller decides which path and which options are allowed."""
     if re.search(r";\s*disqos?://", text):
-        raise _bad("separates its nodes with a semicolon: use a comma")
+        raise bad("separates its nodes with a semicolon: use a comma")
     nodes = [node.strip() for node in text.split(",") if node.strip()]
     if not nodes:
-        raise _bad("names no node: write disqo://host:port")
+        raise bad("names no node: write disqo://host:port")
     url = _parse_node(nodes[0], False)
     for node in nodes[1:]:
         url = _joined(url, _parse_node(node, url.tls))
@@ -60,11 +60,12 @@ def parse(text: str) -> URL:
 def flag(name: str, value: str) -> bool:
     """Return the meaning of one of FLAGS."""
     if value not in ("true", "false"):
-        raise _bad(f"has a wrong value for {name}: write {name}=true or {name}=false")
+        raise bad(f"has a wrong value for {name}: write {name}=true or {name}=false")
     return value == "true"
 
 
-def _bad(problem: str) -> InvalidValue:
+def bad(problem: str) -> InvalidValue:
+    """Return the error for a URL."""
     return InvalidValue(f"the broker's URL {problem}")
 
 
@@ -72,17 +73,17 @@ def _parse_node(text: str, tls: bool) -> URL:
     """Read what is between two commas. tls applies if it has no scheme."""
     parts = _NODE.fullmatch(text)
     if not parts or "#" in text:
-        raise _bad(f"has a # or a line break: {_ENCODE}")
+        raise bad(f"has a # or a line break: {_ENCODE}")
     if parts["scheme"] is not None:
         if parts["scheme"].lower() not in ("disqo", "disqos"):
-            raise _bad("must begin with disqo:// or, for TLS, disqos://")
+            raise bad("must begin with disqo:// or, for TLS, disqos://")
         tls = parts["scheme"].lower() == "disqos"
     username, _, password = (parts["login"] or "").partition(":")
     query: Dict[str, str] = {}
     for pair in filter(None, parts["query"].replace("+", " ").split("&")):
         name, equals, value = pair.partition("=")
         if not equals:
-            raise _bad(f"has an option without a value: write name=value, and {_ENCODE}")
+            raise bad(f"has an option without a value: write name=value, and {_ENCODE}")
         _set_option(query, _decoded(name), _decoded(value))
     path = _decoded(parts["path"]).strip("/")
     return URL([_address(parts["place"])], tls, _decoded(username), _decoded(password), path, query)
@@ -92,7 +93,7 @@ def _address(text: str) -> str:
     place = _PLACE.fullmatch(text)
     port = int(place["port"] or DEFAULT_PORT) if place else 0
     if not place or not 0 < port < 65536 or not _is_host(place["host"]):
-        raise _bad(f"has a node that is not host:port: put an IPv6 address in brackets, and {_ENCODE}")
+        raise bad(f"has a node that is not host:port: put an IPv6 address in brackets, and {_ENCODE}")
     return f"{place['host']}:{port}"
 
 
@@ -106,30 +107,39 @@ def _is_host(host: str) -> bool:
 
 def _decoded(text: str) -> str:
     if re.search("%(?![0-9A-Fa-f]{2})", text):
-        raise _bad("has a % without two hexadecimal digits: write %25 for a percent sign")
+        raise bad("has a % without two hexadecimal digits: write %25 for a percent sign")
     try:
         return unquote(text, errors="strict")
     except UnicodeDecodeError:
-        raise _bad("has percent-encoded bytes that are not UTF-8: write %25 for a percent sign") from None
+        raise bad("has percent-encoded bytes that are not UTF-8: write %25 for a percent sign") from None
 
 
 def _set_option(query: Dict[str, str], name: str, value: str) -> None:
     if value and query.setdefault(name, value) != value:
-        raise _bad("gives an option two different values: remove one")
+        raise bad("gives an option two different values: remove one")
 
 
 def _joined(first: URL, other: URL) -> URL:
     """Add a further node, which may repeat what the first one says."""
     if other.tls != first.tls:
-        raise _bad("mixes disqo:// and disqos://: give the scheme once, before the first node")
+        raise bad("mixes disqo:// and disqos://: give the scheme once, before the first node")
     if other.username not in ("", first.username) or other.password not in ("", first.password):
-        raise _bad(f"has different logins: give the login once, before the first node, and {_ENCODE}")
+        raise bad(f"has different logins: give the login once, before the first node, and {_ENCODE}")
     if first.path and other.path not in ("", first.path):
-        raise _bad("has different paths: give the path once, after the last node")
+        raise bad("has different paths: give the path once, after the last node")
     query = dict(first.query)
     for name, value in other.query.items():
         _set_option(query, name, value)
     return first._replace(addresses=first.addresses + other.addresses, path=first.path or other.path, query=query)
+
+
+def check_options(url: URL, text: str, of_tls: Collection[str]) -> None:
+    """Refuse a URL with other options than FLAGS and these. text is the URL as it was given."""
+    for name in url.query:
+        if name not in FLAGS and name not in of_tls:
+            may_be_password = "@" in text.partition("?")[2]
+            shown = "" if may_be_password else f" {name!r}"
+            raise bad(f"has an unknown option{shown}: it takes spread, discover and ssl_ca_certs")
 
 
 def check_ca_file(file: Optional[str], tls: bool) -> None:
@@ -137,22 +147,19 @@ def check_ca_file(file: Optional[str], tls: bool) -> None:
     if not file:
         return
     if not tls:
-        raise _bad("has ssl_ca_certs, which needs TLS: begin it with disqos://")
+        raise bad("has ssl_ca_certs, which needs TLS: begin it with disqos://")
     try:
         ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT).load_verify_locations(file)
     except OSError as e:
-        raise _bad(f"has an ssl_ca_certs that is not a readable PEM file: {file}: {e.strerror}") from None
+        raise bad(f"has an ssl_ca_certs that is not a readable PEM file: {file}: {e.strerror}") from None
 
 
 def _client_arguments(text: str, given: Dict[str, Any]) -> Tuple[List[str], Dict[str, Any]]:
     """Return the addresses and options of Client for a URL, and the options that were given beside it."""
     url = parse(text)
     if url.path:
-        raise _bad(f"has a path: remove it, and {_ENCODE}")
-    for name in url.query.keys() - {*FLAGS, "ssl_ca_certs"}:
-        may_be_password = "@" in text.partition("?")[2]
-        shown = "" if may_be_password else f" {name!r}"
-        raise _bad(f"has an unknown option{shown}: it takes spread, discover and ssl_ca_certs")
+        raise bad(f"has a path: remove it, and {_ENCODE}")
+    check_options(url, text, ["ssl_ca_certs"])
     own: Dict[str, Any] = {name: flag(name, value) if name in FLAGS else value for name, value in url.query.items()}
     if url.tls:
         own["ssl"] = True

@@ -6,6 +6,8 @@ from typing import Any, Dict, Iterable
 
 from kombu.utils.imports import symbol_by_name
 
+from .url import flags_of
+
 log = logging.getLogger("disqo")
 
 _OF_CONNECTIONS = (
@@ -59,7 +61,8 @@ def warn_of_ignored(options: Dict[str, Any], of_channel: Iterable[str], retry: i
 def of_client(connection: Any, tls: bool) -> Dict[str, Any]:
     """Return the options of Client for a kombu.Connection."""
     given = connection.transport_options
-    options = {name: given[name] for name in _OF_CONNECTIONS if given.get(name) is not None}
+    options: Dict[str, Any] = dict(flags_of(connection))
+    options.update({name: given[name] for name in _OF_CONNECTIONS if given.get(name) is not None})
     provider = getattr(connection, "credential_provider", None)  # since kombu 5.6
     if provider:
         options["credential_provider"] = _instance(provider) if isinstance(provider, str) else provider
