@@ -9,10 +9,13 @@ from dataclasses import dataclass, field
 from datetime import date, datetime, timedelta, timezone
 from decimal import Decimal
 from pathlib import Path
-from typing import Any, Dict, List, Literal, NewType, Optional, Set, Union
+from typing import (Any, Dict, List, Literal, NamedTuple, NewType, NoReturn, Optional, Set, Tuple, TypedDict,
+                    Union)
 from uuid import UUID
 
 import pytest
+import typing_extensions as extensions
+from typing_extensions import Annotated, NotRequired, Required
 
 import disqo
 from disqo.errors import UnreadableTask
@@ -29,6 +32,32 @@ class Tree:
     children: List["Tree"] = field(default_factory=list)
 
 
+class Point(NamedTuple):
+    day: date
+    size: int = 1
+
+
+class Filter(TypedDict, total=False):
+    since: date
+    others: List["Filter"]
+
+
+class Line(extensions.TypedDict):
+    price: Decimal
+    note: "NotRequired[str]"
+
+
+class Discounted(Line, total=False):
+    rate: "Annotated[Required[float], 'percent']"
+    until: date
+
+
+@dataclass
+class Attachment:
+    name: str
+    content: Optional[bytes] = None
+
+
 def task_for(annotation: Any) -> Any:
     def echo(value):
         return value
@@ -39,6 +68,7 @@ def task_for(annotation: Any) -> Any:
 
 
 NOON = datetime(2027, 1, 2, 12, 0, 0, 123456, timezone.utc)
+DAY = date(2027, 1, 2)
 CYCLE: List[Any] = []
 CYCLE.append(CYCLE)
 
@@ -51,12 +81,20 @@ CYCLE.append(CYCLE)
     (Dict[str, List[Optional[Color]]], {"a": [Color.RED, None]}, {"a": ["red", None]}),
     ("Tree", Tree(Color.RED, [Tree(Color.RED)]), {"color": "red", "children": [{"color": "red", "children": []}]}),
     ("int | str", "7", "7"), (Literal["a", 1], 1, 1), (NewType("Id", int), 7, 7),
+    (Literal[Color.RED], Color.RED, "red"), (extensions.Literal["a"], "a", "a"),
+    (List[Annotated[date, "due"]], [DAY], ["2027-01-02"]),
+    (Tuple[int, date], (1, DAY), [1, "2027-01-02"]), (Tuple[Color, ...], (Color.RED,), ["red"]), (Tuple[()], (), []),
+    (tuple, (1, "a"), [1, "a"]), (Tuple, (1,), [1]), ("dict[str, tuple[int, int]]", {"a": (1, 2)}, {"a": [1, 2]}),
+    (Point, Point(DAY), ["2027-01-02", 1]),
+    (Filter, {"others": [{"since": DAY}, {}]}, {"others": [{"since": "2027-01-02"}, {}]}),
+    (Optional[Discounted], {"price": Decimal(1), "rate": 0.5}, {"price": "1", "rate": 0.5}),
 ])
 def test_value_travels_both_ways(annotation: Any, value: Any, encoded: Any) -> None:
     app, echo = task_for(annotation)
     assert json.loads(write_body("echo", echo.call(value)._args, {}))["args"] == {"value": encoded}
     with disqo.testing.capture(app):
-        assert echo.enqueue(value).result() == value
+        result = echo.enqueue(value).result()
+    assert (result, type(result)) == (value, type(value))
 
 
 @pytest.mark.parametrize("annotation, value, message", [
@@ -66,6 +104,10 @@ def test_value_travels_both_ways(annotation: Any, value: Any, encoded: Any) -> N
     (bytes, b"x", "annotated as bytes"), (Set[int], {1}, "annotated as"), (Union[str, UUID], "a", "annotated as"),
     (datetime, datetime(2027, 1, 2), "naive"), (date, NOON, "not datetime"), (Decimal, Decimal("NaN"), "finite"),
     (Tree, Tree(Color.RED, [Tree("red")]), r"value.children\[0\].color must be Color"), ("Missing", 1, "'Missing'"),
+    (Tuple[int, int], (1,), "length of 2, not 1"), (Tuple[int, ...], (1, "a"), r"value\[1\] must be int"),
+    (Tuple[str, str], "ab", "not str"), (Point, (DAY, 1), "must be Point, not tuple"), (Literal[1], True, "one of 1"),
+    (Line, {}, "value.price is missing"), (Discounted, {"price": Decimal(1)}, "value.rate is missing"),
+    (Filter, {"snice": DAY}, "key 'snice', which Filter does not declare"),
 ])
 def test_value_is_refused_at_enqueue(annotation: Any, value: Any, message: str) -> None:
     app, echo = task_for(annotation)
@@ -76,6 +118,7 @@ def test_value_is_refused_at_enqueue(annotation: Any, value: Any, message: str) 
 @pytest.mark.parametrize("annotation, text, value", [
     (datetime, '"2027-01-02T12:00:00.123456789Z"', NOON), (float, "2", 2.0), (Decimal, "1.1", Decimal("1.1")),
     (Tree, '{"color": "red", "new": 1}', Tree(Color.RED)), (List[int], "null", []), (Dict[str, int], "null", {}),
+    (Tuple[int, ...], "null", ()), (Point, '["2027-01-02"]', Point(DAY)), (Filter, '{"new": 1}', {}),
 ])
 def test_worker_reads_what_other_languages_write(annotation: Any, text: str, value: Any) -> None:
     body = read_body(f'\ufeff{{"args": {{"value": {text}, "new": 1}}, "task": "echo", "new": 1, '
@@ -92,6 +135,59 @@ def test_unreadable_body(body: bytes) -> None:
     with pytest.raises(UnreadableTask) as error:
         task_for(UUID)[1]._function.read_args(read_body(body).args)
     assert "secret" not in str(error.value)
+
+
+@pytest.mark.parametrize("annotation, culprit", [
+    (bytes, "bytes"), (Optional[Set[int]], "Set[int]"), (Dict[str, Tuple[Tree, complex]], "complex"),
+    (TypedDict("Upload", {"content": bytes}), "bytes"),
+])
+def test_unsupported_return_type_is_noticed_at_registration(annotation: Any, culprit: str, caplog: Any) -> None:
+    app = disqo.App(disqo.Client())
+    runs = []
+
+    @app.task
+    def export() -> annotation:
+        runs.append(1)
+
+    warning, = caplog.messages
+    assert all(part in warning for part in ("task export", f"{culprit}: use JSON's types", "-> None"))
+    with disqo.testing.capture(app) as tasks:
+        export.enqueue()
+        tasks.run()
+    assert (runs, caplog.messages) == ([1], [warning])
+    with pytest.raises(TypeError, match="cannot wait for the result of export"):
+        export._function.check_result()
+
+
+@pytest.mark.parametrize("first_use", [lambda function: function.bind((), {}), lambda function: function.read_args({})])
+@pytest.mark.parametrize("later, problem", [(Tree, None), (bytes, "annotated as bytes"), (None, "'Later'")])
+def test_forward_reference_is_checked_at_first_use(
+        first_use: Any, later: Any, problem: Optional[str], caplog: Any, monkeypatch: pytest.MonkeyPatch) -> None:
+    def export():
+        pass
+
+    export.__annotations__ = {"return": List["Later"]}  # noqa: F821
+    function = disqo.App(disqo.Client()).task(export)._function
+    assert caplog.messages == []
+    if later:
+        monkeypatch.setitem(globals(), "Later", later)
+    for _ in range(2):
+        first_use(function)
+        assert [problem in message for message in caplog.messages] == ([True] if problem else [])
+
+
+@pytest.mark.parametrize("annotation", [None, "None", Any, NoReturn, Tree, Filter, Tuple[Tree, Tree], Optional[Point]])
+def test_supported_return_type_gets_no_warning(annotation: Any, caplog: Any) -> None:
+    task_for(annotation)[1]._function.check_result()
+    assert caplog.messages == []
+
+
+def test_result_arrives_if_its_unsupported_field_is_empty(caplog: Any) -> None:
+    app, echo = task_for(Attachment)
+    assert "annotated as bytes" in caplog.text
+    echo._function.check_result()
+    with disqo.testing.capture(app):
+        assert echo.enqueue(Attachment("a")).result() == Attachment("a")
 
 
 def test_arguments_are_bound_by_name() -> None:

@@ -52,7 +52,7 @@ class Function:
             if may_postpone and isinstance(e, Unresolved):
                 self._is_result_checked = False
             else:
-                log.warning("%s", printable(f"task {self.name} runs, but its result is dropped: {self._advice(e)}"))
+                log.warning("%s", printable(f"task {self.name} will run, but can lose its result: {self._advice(e)}"))
 
     def _advice(self, problem: Mismatch) -> str:
         annotation = self._signature.return_annotation
