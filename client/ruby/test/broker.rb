@@ -45,9 +45,17 @@ class Broker
 
   def start
     @pid = Process.spawn(PROGRAM, "--port", port.to_s, "--bind", "127.0.0.1", "--dir", @dir, "--procs", "4",
-                         "--cluster-name", @name, "--appendonly", "yes", "--appendfsync", "always",
+                         "--cluster-name", @name, "--appendonly", "yes", "--appendfsync", "always", *@tls_flags,
                          %i[out err] => File.join(@dir, "log"))
     self.class.wait("the broker starts") { call("PING") == "PONG" }
+  end
+
+  # Restarts the broker so that it accepts only TLS. joincluster cannot use that, so join the nodes first.
+  def secure(certificate, key)
+    stop
+    @tls_flags = ["--tls-port", port.to_s, "--tls-cert-file", certificate, "--tls-key-file", key]
+    @tls = { ssl: true, ssl_params: { ca_file: certificate } }
+    start
   end
 
   def stop(signal = "TERM")
@@ -65,7 +73,7 @@ class Broker
 
   # Runs a command on a connection of its own. Returns nil if the broker does not answer.
   def call(*words)
-    redis = Redis.new(url: "redis://127.0.0.1:#{port}", reconnect_attempts: 0, timeout: LIMIT)
+    redis = Redis.new(url: "redis://127.0.0.1:#{port}", reconnect_attempts: 0, timeout: LIMIT, **@tls.to_h)
     redis.call(*words)
   rescue Redis::BaseConnectionError
     nil

@@ -4,10 +4,14 @@ require "openssl"
 require "redis"
 require "uri"
 require_relative "node"
+require_relative "options"
 
 module Disqo
   # Addresses reads a client's URL, and makes a Node for each configured or discovered address.
   class Addresses
+    FORM = "write disqo://user:password@host:port, and percent-encode special characters in the login"
+    private_constant :FORM
+
     # @rbs @configured: Array[Node]
     attr_reader :configured
 
@@ -16,7 +20,7 @@ module Disqo
       @urls = text.split(",").reject { |address| address.strip.empty? }.map { |address| parse(address) }
       raise ArgumentError, "no address of a node" if @urls.empty?
 
-      @options = with_login(options, @urls.first)
+      @options = with_ca_file(with_login(options, @urls.first))
       @process_name = ProcessName.new
       urls = @urls.map { |url| redis_url(url.hostname, url.port || default_port) }
       @configured = urls.uniq.map { |url| Node.new(url, @options, @process_name) }
@@ -45,20 +49,51 @@ module Disqo
 
     # Returns the values that the addresses give to an option.
     # @rbs (String) -> Array[String]
+    def values(name) = @urls.filter_map { |url| Options.value(URI.decode_www_form(url.query.to_s).to_h[name]) }.uniq
+
+    # @rbs (String) -> Array[String]
     def flags(name)
-      values = @urls.filter_map { |url| URI.decode_www_form(url.query.to_s).to_h[name] }
-      wrong = (values - ["true", "false", ""]).first
+      wrong = (values(name) - %w[true false]).first
       raise ArgumentError, "#{name} is true or false, not #{wrong.inspect}" if wrong
 
-      values
+      values(name)
     end
 
+    # No error quotes the address, because it may have a password.
     # @rbs (String) -> URI::Generic
     def parse(text)
       url = URI(text.include?("://") ? text.strip : "disqo://#{text.strip}")
-      raise ArgumentError, "no host in the address #{text.inspect}" if url.host.to_s.empty?
+      raise ArgumentError, "no host in an address: #{FORM}" if url.host.to_s.empty?
 
       url
+    rescue URI::InvalidURIError
+      raise URI::InvalidURIError, "an address is not a valid URL: #{FORM}", cause: nil
+    end
+
+    # @rbs () -> bool
+    def tls_scheme? = %w[disqos rediss].include?(@urls.first.scheme)
+
+    # Adds the URL's ssl_ca_certs, unless the options say whom to trust.
+    # @rbs (Hash[Symbol, untyped]) -> Hash[Symbol, untyped]
+    def with_ca_file(options)
+      file, other = values("ssl_ca_certs")
+      return options unless file
+      raise ArgumentError, "the addresses have different values for ssl_ca_certs: give it once" if other
+      raise ArgumentError, "ssl_ca_certs needs TLS: begin the URL with disqos://" unless tls_scheme? || options[:ssl]
+
+      params = options[:ssl_params].to_h
+      return options if params.slice(:ca_file, :ca_path, :cert_store).any?
+
+      check_ca_file(file)
+      options.merge(ssl_params: params.merge(ca_file: file))
+    end
+
+    # A file that cannot be read would look like a node that is down.
+    # @rbs (String) -> void
+    def check_ca_file(file)
+      OpenSSL::X509::Store.new.add_file(file)
+    rescue OpenSSL::X509::StoreError
+      raise ArgumentError, "ssl_ca_certs is not a readable PEM file: #{file}"
     end
 
     # The redis gem logs in only if it has a password. A user without one would run as default.
@@ -80,7 +115,7 @@ module Disqo
     # @rbs (String, Integer) -> URI::Generic
     def redis_url(host, port)
       url = @urls.first.dup
-      url.scheme = %w[disqos rediss].include?(url.scheme) ? "rediss" : "redis"
+      url.scheme = tls_scheme? ? "rediss" : "redis"
       url.hostname = host
       url.port = port
       url.userinfo = @urls.first.userinfo # newer uri gems drop it when the host or port changes

@@ -28,6 +28,7 @@ module Disqo
 
     # Takes the address of one or more nodes, with commas between them: disqo://user:password@host:7711,host:7711. User,
     # password and TLS (disqos://) are those of the first one. The other options are those of Redis.new.
+    # With ?ssl_ca_certs=file, TLS trusts the certificates in that PEM file, unless ssl_params names others.
     #
     # With discover: false, or ?discover=false after an address, the client uses no other addresses than these.
     # With spread: true, or ?spread=true, it prefers the nodes in a random order of its own, so that many clients load a
