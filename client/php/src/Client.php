@@ -7,6 +7,7 @@ namespace Disqo;
 use Closure;
 use InvalidArgumentException;
 use Psr\Log\LoggerInterface;
+use SensitiveParameter;
 
 /**
  * Speaks to the nodes of a cluster. It connects when it is first used. Later it also uses the nodes that are not in
@@ -70,6 +71,9 @@ final class Client
             throw new InvalidArgumentException('disqo: a client needs the address of a node');
         }
         $nodes = array_values(array_diff(array_map('trim', array_map('strval', $nodes)), [''])) ?: [Address::USUAL];
+        if (array_filter($nodes, Url::matches(...)) !== []) {
+            throw new InvalidArgumentException('disqo: a node is host:port: give a URL to Client::fromUrl()');
+        }
         $this->user = $user = self::unlessEmpty($user);
         $this->password = $password = $user === null ? self::unlessEmpty($password) : $password; // a user may have none
         $this->name = $name = self::unlessEmpty($name);
@@ -84,6 +88,29 @@ final class Client
         $this->nodes->update($nodes, $discovered);
         $this->failover = new Failover($this->nodes, $this->log, $connectTimeout, $riders);
         $this->queueSettings = new Settings($this->failover, $riders);
+    }
+
+    /**
+     * Returns a client for the broker's URL: disqos://user:password@a:7711,b:7711?spread=true.
+     *
+     * @param mixed ...$options named arguments of the constructor. They override the URL, unless they are null or empty
+     */
+    public static function fromUrl(#[SensitiveParameter] string $url, #[SensitiveParameter] mixed ...$options): self
+    {
+        if (array_key_exists(0, $options)) {
+            throw new InvalidArgumentException('disqo: give the options by name, as in password: $secret');
+        }
+        return new self(...(new Url(trim($url) === '' ? Address::USUAL : $url))->arguments($options));
+    }
+
+    /**
+     * Returns a client for the URL in DISQO_URL, or for 127.0.0.1:7711. Loaders of .env files often set only $_ENV.
+     *
+     * @param mixed ...$options as in fromUrl()
+     */
+    public static function fromEnv(#[SensitiveParameter] mixed ...$options): self
+    {
+        return self::fromUrl(getenv('DISQO_URL') ?: $_ENV['DISQO_URL'] ?? $_SERVER['DISQO_URL'] ?? '', ...$options);
     }
 
     /**

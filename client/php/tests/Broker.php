@@ -16,6 +16,9 @@ final class Broker
     private readonly int $port;
     private ?Process $process = null;
 
+    /** @var list<string> */
+    private array $tlsFlags = [];
+
     public function __construct(private readonly string $cluster)
     {
         $this->port = self::freePort();
@@ -56,7 +59,7 @@ final class Broker
     {
         $command = [
             getenv('DISQO') ?: 'disqo', '--port', "$this->port", '--bind', '127.0.0.1', '--dir', $this->folder,
-            '--cluster-name', $this->cluster, '--appendonly', 'yes', '--procs', '4',
+            '--cluster-name', $this->cluster, '--appendonly', 'yes', '--procs', '4', ...$this->tlsFlags,
         ];
         $this->process = new Process($command, "$this->folder/log");
         Check::until("the broker answers, see $this->folder/log", function (): bool {
@@ -66,6 +69,14 @@ final class Broker
                 return false;
             }
         });
+    }
+
+    /** Restarts the broker so that it accepts only TLS. joincluster cannot use that, so join the nodes first. */
+    public function secure(string $certificate, string $key): void
+    {
+        $this->stop();
+        $this->tlsFlags = ['--tls-port', "$this->port", '--tls-cert-file', $certificate, '--tls-key-file', $key];
+        $this->start();
     }
 
     public function stop(): void
@@ -100,7 +111,8 @@ final class Broker
     public function do(string|int|float ...$words): mixed
     {
         $redis = new Redis();
-        @$redis->connect('127.0.0.1', $this->port, 30);
+        $context = $this->tlsFlags === [] ? [] : ['stream' => ['verify_peer' => false]];
+        @$redis->connect(($context === [] ? '' : 'tls://') . '127.0.0.1', $this->port, 30, null, 0, 0, $context);
         $redis->setOption(Redis::OPT_REPLY_LITERAL, true);
         return $redis->rawCommand(...$words);
     }

@@ -6,9 +6,11 @@ namespace Disqo\Laravel;
 
 use Disqo\Client;
 use Disqo\Log;
+use Disqo\Url;
 use Illuminate\Queue\Connectors\ConnectorInterface;
 use InvalidArgumentException;
 use Psr\Log\LoggerInterface;
+use SensitiveParameter;
 
 /** Creates the queue from its settings: see config.php. */
 final class DisqoConnector implements ConnectorInterface
@@ -42,16 +44,7 @@ final class DisqoConnector implements ConnectorInterface
         if (is_numeric($config['block_for']) && (float) $config['block_for'] === 0.0 && PHP_SAPI === 'cli') {
             $log->warning('the setting block_for 0 waits for jobs, unlike in version 0.2: set seconds, or null', []);
         }
-        $nodes = is_array($config['nodes']) ? $config['nodes'] : explode(',', $config['nodes'] ?? '');
-        $client = new Client(
-            nodes: array_map('trim', array_values($nodes ?: [''])),
-            password: $config['password'],
-            user: $config['user'],
-            tls: $config['tls'],
-            log: $this->log,
-            discover: filter_var($config['discover'] ?? true, FILTER_VALIDATE_BOOL),
-            spread: self::spread($config['spread']),
-        );
+        $client = $this->client($config);
         $database = (int) $config['database'];
         return new DisqoQueue(
             $client,
@@ -69,6 +62,28 @@ final class DisqoConnector implements ConnectorInterface
     }
 
     /**
+     * A setting that is null leaves the choice to the URL, or to the client's default.
+     *
+     * @param array<string, mixed> $config
+     */
+    private function client(#[SensitiveParameter] array $config): Client
+    {
+        $nodes = is_array($config['nodes']) ? $config['nodes'] : explode(',', $config['nodes'] ?? '');
+        $options = array_filter([
+            'password' => $config['password'],
+            'user' => $config['user'],
+            'tls' => $config['tls'],
+            'log' => $this->log,
+            'discover' => isset($config['discover']) ? filter_var($config['discover'], FILTER_VALIDATE_BOOL) : null,
+            'spread' => isset($config['spread']) ? self::spread($config['spread']) : null,
+        ], fn (mixed $option): bool => $option !== null);
+        $url = implode(',', $nodes);
+        return Url::matches($url)
+            ? Client::fromUrl($url, ...$options)
+            : new Client(array_map('trim', array_values($nodes ?: [''])), ...$options);
+    }
+
+    /**
      * Returns null for each empty setting. An empty prefix silences a warning, and Client decides about a password.
      *
      * @param array<string, mixed> $config
@@ -81,7 +96,7 @@ final class DisqoConnector implements ConnectorInterface
 
     private static function spread(mixed $setting): bool
     {
-        return filter_var($setting ?? false, FILTER_VALIDATE_BOOL, FILTER_NULL_ON_FAILURE)
+        return filter_var($setting, FILTER_VALIDATE_BOOL, FILTER_NULL_ON_FAILURE)
             ?? throw new InvalidArgumentException('disqo: the setting spread (DISQO_SPREAD) must be true or false');
     }
 

@@ -6,9 +6,9 @@ declare(strict_types=1);
 
 return [
     'driver' => 'disqo',
-    'nodes' => env('DISQO_NODES', '127.0.0.1:7711'), // host:port, separated by commas
-    'discover' => env('DISQO_DISCOVER', true), // whether the cluster's other nodes are used while these fail
-    'spread' => env('DISQO_SPREAD', false), // whether each process prefers a random node, and jobs use all nodes
+    'nodes' => env('DISQO_NODES', '127.0.0.1:7711'), // a URL, or host:port with commas. The next five override a URL
+    'discover' => env('DISQO_DISCOVER'), // whether the cluster's other nodes are used while these fail; null: yes
+    'spread' => env('DISQO_SPREAD'), // whether each process prefers a random node, and jobs use all nodes; null: no
     'user' => env('DISQO_USER'),
     'password' => env('DISQO_PASSWORD'),
     'tls' => null, // PHP's SSL context options, [] for the usual ones
