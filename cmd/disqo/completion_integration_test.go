@@ -49,7 +49,7 @@ printf '%s\n' "${COMPREPLY[@]}"`
 		"disqo version --p":                      {""},
 		"disqo completion ":                      {"bash", "zsh", "fish"},
 		"disqo completion bash ":                 {""},
-		"disqo top --":                           {"--cacert", "--cert", "--insecure", "--interval", "--key", "--node", "--once", "--password", "--sni", "--tls", "--user"},
+		"disqo top --":                           {"--cacert", "--cert", "--from-env", "--insecure", "--interval", "--key", "--node", "--once", "--password", "--sni", "--tls", "--user"},
 		"disqo top 127.0.0.1:7711 --once --in":   {"--insecure", "--interval"},
 		"disqo top --tls --cacert ":              {""}, // the shell completes a file name
 		"disqo import --t":                       {"--tls", "--to"},
