@@ -47,7 +47,6 @@ class Handle(Generic[R], Receipt):
 
         The error is TaskDead or TaskGone if it has not succeeded, and WaitTimeout after the timeout.
         """
-        self._function.check_result()
         self._check_kept()
         return self._read(self._store.wait(self.id, seconds_of(timeout)))
 
@@ -56,7 +55,6 @@ class Handle(Generic[R], Receipt):
         return self._result_async().__await__()
 
     async def _result_async(self) -> R:
-        self._function.check_result()
         if self._unkept_in is not None:
             await in_thread(self._check_kept)
         return self._read(await self._store.wait_async(self.id))

@@ -155,8 +155,6 @@ def test_unsupported_return_type_is_noticed_at_registration(annotation: Any, cul
         export.enqueue()
         tasks.run()
     assert (runs, caplog.messages) == ([1], [warning])
-    with pytest.raises(TypeError, match="cannot wait for the result of export"):
-        export._function.check_result()
 
 
 @pytest.mark.parametrize("first_use", [lambda function: function.bind((), {}), lambda function: function.read_args({})])
@@ -178,14 +176,13 @@ def test_forward_reference_is_checked_at_first_use(
 
 @pytest.mark.parametrize("annotation", [None, "None", Any, NoReturn, Tree, Filter, Tuple[Tree, Tree], Optional[Point]])
 def test_supported_return_type_gets_no_warning(annotation: Any, caplog: Any) -> None:
-    task_for(annotation)[1]._function.check_result()
+    task_for(annotation)
     assert caplog.messages == []
 
 
 def test_result_arrives_if_its_unsupported_field_is_empty(caplog: Any) -> None:
     app, echo = task_for(Attachment)
     assert "annotated as bytes" in caplog.text
-    echo._function.check_result()
     with disqo.testing.capture(app):
         assert echo.enqueue(Attachment("a")).result() == Attachment("a")
 

@@ -29,8 +29,6 @@ class Codec(NamedTuple):
     decode: Convert
     parts: Callable[[], Iterable[Any]] = tuple
     """Returns the codecs that this one uses, or raises Mismatch if the annotation is not supported."""
-    may_be_empty: bool = False
-    """Whether None or an empty container fits, whatever the parts are."""
     definition: Optional[object] = None
     """The class or alias. Only these can contain themselves."""
 
@@ -48,22 +46,19 @@ def deferred(make: Callable[[], Codec], definition: Optional[object] = None) -> 
                  definition=definition)
 
 
-def check_support(codec: Codec, empty_fields: bool) -> None:
-    """Raise Mismatch if a part of an annotation is not supported.
-
-    With empty_fields, that is allowed in a field which can stay empty, since the rest of its class still travels.
-    """
+def check_support(codec: Codec) -> None:
+    """Raise Mismatch if a part of an annotation is not supported."""
     seen: Set[object] = set()
 
-    def visit(part: Codec, is_field: bool) -> None:
-        if part.definition in seen or (empty_fields and is_field and part.may_be_empty):
+    def visit(part: Codec) -> None:
+        if part.definition in seen:
             return
         if part.definition is not None:
             seen.add(part.definition)
         for inner in part.parts():
-            visit(inner, is_field or isinstance(part.definition, type))
+            visit(inner)
 
-    visit(codec, False)
+    visit(codec)
 
 
 def at(key: Union[str, int], convert: Convert, value: Any) -> Any:

@@ -56,7 +56,7 @@ def _each(container: Callable[[Convert, Any], Any], empty: type, item: Codec) ->
     """Return the codec of a list or dict. It reads null as an empty one, which is how Go writes those."""
     return Codec(functools.partial(container, item.encode),
                  lambda values: empty() if values is None else container(item.decode, values),
-                 lambda: [item], may_be_empty=True)
+                 lambda: [item])
 
 
 def row(items: Sequence[Codec], defaults: int = 0) -> Codec:

@@ -47,7 +47,7 @@ class Function:
         self._is_result_checked = True
         try:
             # A codec of its own, because a name in the annotation may get its final meaning later.
-            check_support(self._codec(self._signature.return_annotation), empty_fields=False)
+            check_support(self._codec(self._signature.return_annotation))
         except Mismatch as e:
             if may_postpone and isinstance(e, Unresolved):
                 self._is_result_checked = False
@@ -60,13 +60,6 @@ class Function:
         remedy = ": define or import its names at the top of the module" if isinstance(problem, Unresolved) else ""
         return (f"its return type {name} is not supported. A value {problem.args[0]}{remedy}. "
                 "If nobody needs the result, write -> None")
-
-    def check_result(self) -> None:
-        """Raise InvalidType if the return type is not supported, so that waiting for the result is of no use."""
-        try:
-            check_support(self._result, empty_fields=True)
-        except Mismatch as e:
-            raise InvalidType(f"cannot wait for the result of {self.name}: {self._advice(e)}") from None
 
     def _codec(self, annotation: Any, optional: bool = False) -> Codec:
         def make() -> Codec:

@@ -73,7 +73,7 @@ def _union(annotation: Any) -> Codec:
     if len(members) == len(get_args(annotation)):
         return codec
     return Codec(lambda value: None if value is None else codec.encode(value),
-                 lambda value: None if value is None else codec.decode(value), lambda: [codec], may_be_empty=True)
+                 lambda value: None if value is None else codec.decode(value), lambda: [codec])
 
 
 def _literal(choices: Collection[Any]) -> Codec:

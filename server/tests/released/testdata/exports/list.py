@@ -12,6 +12,8 @@ import disqo.__main__
 import disqo.celery
 import disqo.kombu_plugin
 
+KEEP_SIGNATURE = ("own_errors()", "takes_url")  # decorators
+
 
 def note(key, value):
     print(key, "->", value)
@@ -30,7 +32,7 @@ def function(name, f):
     positional = a.posonlyargs + a.args
     defaults = [None] * (len(positional) - len(a.defaults)) + a.defaults
     parameters = list(zip(positional + a.kwonlyargs, defaults + a.kw_defaults))
-    decorators = [text(d) for d in f.decorator_list if text(d) != "own_errors()"]  # it keeps the signature
+    decorators = [text(d) for d in f.decorator_list if text(d) not in KEEP_SIGNATURE]
     kind = " ".join(decorators + ["def"])
     note(name, f"{kind}, requires ({', '.join(p.arg for p, d in parameters if not d)}), returns {text(f.returns)}")
     for i, (p, default) in enumerate(parameters):
