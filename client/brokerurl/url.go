@@ -72,8 +72,8 @@ const encodingHint = "; in a user or password, percent-encode special characters
 
 var errMalformed = errors.New("the URL is not of the form disqo://user:password@host:port,host:port?option=value" + encodingHint)
 
-// usesTLS has the schemes. Ruby's package has always accepted those of Redis.
-var usesTLS = map[string]bool{"disqo": false, "disqos": true, "redis": false, "rediss": true}
+// usesTLS has the schemes.
+var usesTLS = map[string]bool{"disqo": false, "disqos": true}
 
 // addNode reads the text between two commas.
 func (u *URL) addNode(text string, given options) error {

@@ -22,7 +22,6 @@ func TestParse(t *testing.T) {
 		"disqo://[::1],[fe80::1%25en0]:2":  {Addrs: []string{"[::1]:7711", "[fe80::1%en0]:2"}},
 		"disqo://app@a":                    {Addrs: one, User: "app"},
 		"disqo://:a+b%40%2C@a":             {Addrs: one, Password: "a+b@,"},
-		"rediss://a":                       {Addrs: one, TLS: true},
 		"disqos://u:p@a, disqos://u:p@b:2": {Addrs: two, TLS: true, User: "u", Password: "p"},
 		"disqo://a?discover=false,b:2":     {Addrs: two, NoDiscovery: true},
 		"disqos://a,b:2?spread=true&ssl_ca_certs=/etc/ca.pem&discover=true": {Addrs: two, TLS: true, Spread: true, CAFile: "/etc/ca.pem"},

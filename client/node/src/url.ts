@@ -8,7 +8,7 @@ import type { ClientOptions } from './client';
 import { parseAddress } from './dialer';
 
 const NODE = /^(?:([a-z][a-z\d+.-]*):\/\/)?(?:([^@/?#]*)@)?([^@/?#]*)\/?(?:\?([^#]*))?$/i; // scheme, login, address, query
-const USES_TLS = new Map([['disqo', false], ['disqos', true], ['redis', false], ['rediss', true]]); // Ruby's package takes those of Redis too
+const USES_TLS = new Map([['disqo', false], ['disqos', true]]);
 const OPTIONS = ['spread', 'discover', 'ssl_ca_certs'];
 const ENCODE = 'percent-encode special characters in the login, such as @ , / ? # and %';
 

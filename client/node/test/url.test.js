@@ -21,7 +21,7 @@ test('a URL gives the options that are not given beside it', () => {
     [{ url: ' a:1, [::1]:2,b:,\n' }, { addresses: ['a:1', '[::1]:2', 'b'] }],
     [{ url: 'disqo://:@a/?spread=&ssl_ca_certs=' }, { addresses: ['a'], tls: false }],
     [{ url: 'disqo://app@a' }, { addresses: ['a'], username: 'app', tls: false }],
-    [{ url: 'redis://:p+%2C%40:%C3%A9@a' }, { addresses: ['a'], password: 'p+,@:é', tls: false }],
+    [{ url: 'disqo://:p+%2C%40:%C3%A9@a' }, { addresses: ['a'], password: 'p+,@:é', tls: false }],
     [{ url: 'DISQOS://u:p@a?discover=false,disqos://u:p@b,c?spread=true' },
       { addresses: ['a', 'b', 'c'], username: 'u', password: 'p', tls: true, discover: false, spread: true }],
     [{ url: full, addresses: [''], username: '', password: 'other' },
