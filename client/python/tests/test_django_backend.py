@@ -47,6 +47,16 @@ def test_queues_of_the_worker(site: Site, queues: List[str], served: str) -> Non
         worker.says(f"queues: {served}; tasks: shop.tasks.echo, ")
 
 
+def test_a_result_is_there_while_a_holder_is_down(cluster: List[Broker], tmp_path: Path) -> None:
+    site = site_of(cluster[0], tmp_path)
+    job = site.run("-c", PRELUDE + "print(tasks.echo.enqueue(7).id)").strip()
+    cluster[2].kill()
+    with site.start("manage.py", "disqo_worker") as worker:
+        assert worker.outcome(job).status == "done"
+    program = PRELUDE + f"print(tasks.echo.get_result({job!r}).return_value)"
+    assert site_of(cluster[1], tmp_path).run("-c", program) == "[[7], {}]\n"
+
+
 def test_an_incomplete_answer_is_not_a_missing_result(cluster: List[Broker], tmp_path: Path) -> None:
     job = cluster[0].run("ADDJOB", "default", '{"task": "shop.tasks.echo"}', 0, "REPLICATE", 1).decode()
     site = site_of(cluster[1], tmp_path)
@@ -63,13 +73,20 @@ def test_an_incomplete_answer_is_not_a_missing_result(cluster: List[Broker], tmp
 ])
 def test_wrong_options(site: Site, options: Dict[str, Any], message: str) -> None:
     site.settings["TASKS"] = {"default": {**BACKEND, "OPTIONS": options}}
-    output = site.run("manage.py", "disqo_worker", status=1)
+    output = site.run("manage.py", "check", status=1)
     assert "disqo.E002" in output and message in output
+
+
+@pytest.mark.parametrize("flags, message", [([], "disqo.E002"), (["--skip-checks"], "ImproperlyConfigured")])
+def test_wrong_options_stop_the_worker(site: Site, flags: List[str], message: str) -> None:
+    site.settings["TASKS"] = {"default": {**BACKEND, "OPTIONS": {"MAXTRIES": 0}}}
+    assert message in site.run("manage.py", "disqo_worker", *flags, status=1)
 
 
 def test_the_app_must_be_installed(site: Site) -> None:
     site.settings["INSTALLED_APPS"].remove("disqo.django")
-    assert "disqo.E003" in site.run("-c", PRELUDE + "import django.core.management as m; m.call_command('check')", status=1)
+    program = PRELUDE + "import django.core.management as m; m.call_command('check')"
+    assert "disqo.E003" in site.run("-c", program, status=1)
 
 
 def test_an_old_backport_is_refused(site: Site) -> None:

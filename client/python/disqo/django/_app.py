@@ -2,7 +2,8 @@
 
 import importlib
 import threading
-from typing import Any, Callable, List, Optional, Sequence, Union
+from types import ModuleType
+from typing import Any, Callable, Iterator, List, Optional, Sequence, Union
 
 import django
 from django.apps import apps
@@ -12,7 +13,7 @@ from .._worker.job_log import log
 from ..app import App
 from ..errors import InvalidValue
 from ..worker import Worker
-from ._framework import backends, tasks_in
+from ._framework import backends, is_in_installed_app, tasks_in
 from ._running import DjangoRegistry
 from ._settings import read_project
 from ._worker import DjangoWorker
@@ -48,24 +49,14 @@ class DjangoApp(App):
             return
         if not apps.ready and not apps.loading:
             django.setup()
-        for config in apps.get_app_configs():
-            if module_has_submodule(config.module, "tasks"):
-                self._import(f"{config.name}.tasks")
-        self._is_discovered = True
-
-    def _import(self, name: str) -> None:
-        try:
-            module = importlib.import_module(name)
-        except ModuleNotFoundError as e:
-            if e.name not in _OTHER_QUEUES:
-                raise
-            log.warning("%s is left out, because it needs %s, which is not installed", name, e.name)
-            return
+        modules = list(_task_modules())  # all first: app.declare may name a Django task of an earlier app
         aliases = backends()
-        for task in tasks_in(module) if aliases else []:
-            if task.backend in aliases and task.func.__module__.startswith(name):
-                self._registry.adopt(task)
-                self._queues[task.queue_name] = None
+        for module in modules if aliases else []:
+            for task in tasks_in(module):
+                if task.backend in aliases and is_in_installed_app(task.module_path):
+                    self._registry.adopt(task)
+                    self._queues[task.queue_name] = None
+        self._is_discovered = True
 
     def apply(self) -> List[str]:
         """Without all declarations, it would remove the schedules of the missing ones."""
@@ -85,6 +76,18 @@ class DjangoApp(App):
                                    'or use "disqo.django.DisqoBackend" in the setting TASKS')
             options.setdefault("round_robin", True)
         return DjangoWorker(self._client, queues, self._registry, **options)
+
+
+def _task_modules() -> Iterator[ModuleType]:
+    for config in apps.get_app_configs():
+        if not module_has_submodule(config.module, "tasks"):
+            continue
+        try:
+            yield importlib.import_module(f"{config.name}.tasks")
+        except ModuleNotFoundError as e:
+            if e.name not in _OTHER_QUEUES:
+                raise
+            log.warning("%s.tasks is left out, because it needs %s, which is not installed", config.name, e.name)
 
 
 def _path_of(function: Callable[..., Any]) -> str:

@@ -69,7 +69,7 @@ class DisqoBackend(OwnBackend, BaseTaskBackend):
         return options
 
     def get_result(self, result_id: str) -> Any:
-        """Return a TaskResult, or raise TaskResultDoesNotExist. If the broker cannot tell, the error is a DisqoError."""
+        """Return a TaskResult, or raise TaskResultDoesNotExist. If the broker cannot tell, raise a DisqoError."""
         job = str(result_id).replace(" ", "+")  # a URL may have damaged it
         shown = _show(job)
         try:

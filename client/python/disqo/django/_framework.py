@@ -38,7 +38,11 @@ def framework() -> SimpleNamespace:
 
 def backends() -> Dict[str, Any]:
     """Return the DisqoBackends in the setting TASKS by their aliases."""
-    classes = {alias: import_string(params["BACKEND"]) for alias, params in getattr(settings, "TASKS", {}).items()}
+    given = getattr(settings, "TASKS", None)
+    if not isinstance(given, dict):  # before Django 6, a project may use this name for something else
+        return {}
+    classes = {alias: import_string(params["BACKEND"]) for alias, params in given.items()
+               if isinstance(params, dict) and "BACKEND" in params}
     return {alias: framework().task_backends[alias] for alias in classes if issubclass(classes[alias], OwnBackend)}
 
 

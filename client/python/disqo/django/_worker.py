@@ -1,4 +1,4 @@
-"""The worker of a Django project. A task of django.tasks is dead after its backend's tries, which are one by default."""
+"""The worker of a Django project. A task of django.tasks is dead after the MAXTRIES of its backend."""
 
 from typing import Any, Optional, Sequence, Union
 
@@ -12,6 +12,7 @@ from ..job import Job
 from ..verdicts import Retry
 from ._framework import backends, is_in_installed_app
 from ._running import runs
+from ._settings import read_policy
 
 
 class _Endings(Endings):
@@ -43,6 +44,8 @@ class DjangoWorker(TaskWorker):
 
     def __init__(self, client: Client, queues: Union[str, Sequence[str]], registry: Registry, **options: Any) -> None:
         super().__init__(client, queues, registry, **options)
+        for alias, backend in backends().items():
+            read_policy(alias, backend.options)  # without the system checks, each task would fail instead
         self._endings = _Endings(client, self._leases, self._ack_on_return, self._endings._log_outcomes)
         self._endings.runs_tasks = True
         self._endings.finds_deaths = self._on_dead is not None or bool(backends())  # for task_finished

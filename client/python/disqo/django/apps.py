@@ -7,6 +7,7 @@ from django.core import checks
 from django.core.exceptions import ImproperlyConfigured
 
 from ._app import DjangoApp
+from ._framework import backends
 
 
 def check_setting(**_: Any) -> List[Any]:
@@ -27,3 +28,4 @@ class DisqoConfig(AppConfig):
 
     def ready(self) -> None:
         checks.register(check_setting)
+        backends()  # Django 6 registers the checks of its backends only when django.tasks is imported
