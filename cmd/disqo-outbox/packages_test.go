@@ -7,6 +7,8 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"regexp"
+	"strings"
 	"testing"
 	"time"
 
@@ -70,5 +72,48 @@ func testPackages(t *testing.T, o *outbox) {
 			require.EqualValues(t, want, job[field], "%s of %s", field, queue)
 		}
 		require.InDelta(t, 3600, job["delay"], 120, queue)
+	}
+	t.Run("drivers of Python", func(t *testing.T) { testPythonDrivers(t, &outbox{o.emptyDatabase(t), o.broker, o.c}) })
+}
+
+// notSchema matches the lines that Django's sqlmigrate adds.
+var notSchema = regexp.MustCompile(`(?m)^(--.*|BEGIN;|COMMIT;)$`)
+
+// Django's migration creates the tables. Each kind of transaction then commits one row, with emoji in each column that has text.
+func testPythonDrivers(t *testing.T, o *outbox) {
+	const text = `é 🐍 \' %s :name $1`
+	table := map[bool]string{true: "public", false: o.name}[o.postgres] + ".jobs"
+	python := exec.CommandContext(t.Context(), servertest.Interpreter(t, "python"), "testdata/drivers.py", o.address(), table, text)
+	python.Stderr = os.Stderr
+	out, err := python.Output()
+	require.NoError(t, err)
+	var made struct {
+		Schema string
+		Queues []string
+	}
+	require.NoError(t, json.Unmarshal(out, &made))
+	require.NotEmpty(t, made.Queues)
+
+	var schema strings.Builder
+	require.Zero(t, run(t.Context(), []string{o.address(), "--schema", "--table", table}, &schema, os.Stderr))
+	require.Equal(t, strings.Fields(schema.String()), strings.Fields(notSchema.ReplaceAllString(made.Schema, "")))
+
+	rows := func() (n int) {
+		require.NoError(t, o.QueryRow("SELECT count(*) FROM "+table).Scan(&n))
+		return n
+	}
+	require.Equal(t, len(made.Queues), rows())
+	o.relay("--table", table)
+	servertest.Until(t, "all rows are sent", testTimeout, func() bool { return rows() == 0 })
+	for _, queue := range made.Queues {
+		job := shown(t, o.c, queue)
+		for field, want := range map[string]any{
+			"body": `{"task":"note","args":{"text":"é 🐍 \\' %s :name $1"}}`, "max-tries": 5, "backoff-base": 2, "backoff-max": 60,
+			"priority": 4294967295, "group": text, "unique": text, "keep": 60, "retry": 9,
+		} {
+			require.EqualValues(t, want, job[field], "%s of %s", field, queue)
+		}
+		require.InDelta(t, 3600, job["delay"], 120, queue)
+		require.InDelta(t, 86400, job["ttl"], 120, queue)
 	}
 }
