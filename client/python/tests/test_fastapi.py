@@ -20,8 +20,9 @@ def shop(tmp_path: Path, database: Database, monkeypatch: pytest.MonkeyPatch) ->
     for name, code in re.findall(r"```python\n# (\S+)\n(.*?)```", page, re.DOTALL):
         (tmp_path / name).write_text(code)
     database("CREATE TABLE orders (id serial, cents int); CREATE TABLE disqo_outbox (queue text, body text, "
-             "maxtries int, group_key text)")
-    monkeypatch.setenv("DATABASE_URL", database.url("+asyncpg"))
+             "maxtries int, group_key text, unique_key text)")
+    for name in "DATABASE_URL", "TEST_DATABASE_URL":
+        monkeypatch.setenv(name, database.url("+asyncpg"))
     monkeypatch.setenv("PYTHONPATH", str(Path(disqo.__file__).parents[1]), prepend=os.pathsep)
     monkeypatch.chdir(tmp_path)
     return tmp_path
@@ -50,3 +51,5 @@ def test_exports(shop: Path, broker: Broker, monkeypatch: pytest.MonkeyPatch) ->
             finally:
                 worker.terminate()
         assert worker.returncode == 0
+        broker.run("PAUSE", "default", "in")
+        assert browser.post("/exports").status_code == 503

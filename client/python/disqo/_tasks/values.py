@@ -69,7 +69,7 @@ def _union(annotation: Any) -> Codec:
     elif all(member in (str, int, float, bool) for member in members):
         codec = plain(*members, *([int] if float in members else []))
     else:
-        codec = _unsupported(annotation)
+        codec = _unsupported(annotation, "a union may only have None and one other type, or str, int, float and bool")
     if len(members) == len(get_args(annotation)):
         return codec
     return Codec(lambda value: None if value is None else codec.encode(value),
@@ -163,10 +163,10 @@ def _named_tuple(cls: Any) -> Codec:
                  lambda value: parsed(lambda items: cls(*items), cls.__name__, codec.decode(value)), codec.parts)
 
 
-def _unsupported(annotation: Any) -> Codec:
+def _unsupported(annotation: Any, advice: str = SUPPORTED) -> Codec:
     name = annotation.__name__ if isinstance(annotation, type) else annotation
 
     def refuse(_: Any = None) -> NoReturn:
-        raise Mismatch(f"is annotated as {name}: {SUPPORTED}")
+        raise Mismatch(f"is annotated as {name}: {advice}")
 
     return Codec(refuse, refuse, refuse)
