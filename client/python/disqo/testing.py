@@ -15,6 +15,7 @@ from typing import Any, Dict, Iterator, List, Optional
 
 from ._tasks.memory_store import MemoryStore
 from .app import App
+from .errors import InvalidType
 from .task import Task
 from .task_format import read_body
 
@@ -50,6 +51,8 @@ class Capture:
 
     def jobs(self, task: "Task[Any, Any]") -> List[CapturedJob]:
         """Return the same jobs as enqueued, with their options."""
+        if not isinstance(task, Task):
+            raise InvalidType(f"capture lists only the tasks of app.task and app.declare, not {task!r}")
         self._store.drop_rolled_back()
         entries = list(self._store.entries.values())
         read = ((entry, read_body(entry.body)) for entry in entries if self._store.state(entry.id) != "gone")

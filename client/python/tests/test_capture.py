@@ -159,5 +159,7 @@ def test_states_and_awaiting() -> None:
         tasks.run()
         assert [handle.state() for handle in handles] == ["done", "done", "gone", "queued"]
         assert tasks.enqueued(render) == [{"order": 7}]
+        with pytest.raises(TypeError, match="only the tasks of app.task"):
+            tasks.enqueued(print)
         with pytest.raises(disqo.DisqoError, match="another program"):
             handles[3].result()

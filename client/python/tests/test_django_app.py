@@ -92,11 +92,14 @@ def test_no_tasks(site: Site) -> None:
 @pytest.mark.parametrize("tasks, message", [
     ("from disqo.django import app\n@app.task\ndef identify(): pass",
      "plain.tasks.identify and other.tasks.identify are both the task identify"),
-    ("import not_installed", "No module named 'not_installed'"),
+    ("from disqo.django import app\n@app.task\ndef first(): pass\nimport not_installed",
+     "No module named 'not_installed'"),
 ])
 def test_wrong_tasks(site: Site, tasks: str, message: str) -> None:
     add_app(site, tasks)
-    assert message in site.run(*WORKER, status=1)
+    assert message in site.run(*WORKER, status=1).splitlines()[-1]
+    checked = site.run("manage.py", "check")
+    assert "disqo.W001" in checked and message in checked
 
 
 def test_tasks_of_another_queue_are_left_out(site: Site) -> None:

@@ -182,3 +182,32 @@ def test_django_with_sqlite_works_only_in_capture() -> None:
     *lines, refusal = run_django(DJANGO, DATABASES={"default": sqlite}).splitlines()
     assert lines == ["1 2"] * 4 + [BLOCKS]
     assert "needs PostgreSQL, MySQL or MariaDB, not sqlite" in refusal
+
+
+QUERIES = """
+import disqo
+from asgiref.sync import async_to_sync, sync_to_async
+from django.db import connection, transaction
+app = disqo.App(disqo.Client("127.0.0.1:1"))
+
+@app.task
+def count() -> int:
+    with connection.cursor() as cursor:
+        cursor.execute("SELECT count(*) FROM uncommitted")
+        return cursor.fetchone()[0]
+
+@app.task
+async def count_async() -> int:
+    return await sync_to_async(count)()
+
+async def async_test():
+    return [await task.enqueue() for task in (count, count_async)]
+
+with transaction.atomic(), disqo.testing.capture(app):
+    connection.cursor().execute("CREATE TABLE uncommitted AS SELECT 1 AS one")
+    print(count.enqueue().result(), count_async.enqueue().result(), *async_to_sync(async_test)())
+"""
+
+
+def test_captured_tasks_see_the_transaction_of_a_django_test(outbox: Database) -> None:
+    assert run_django(QUERIES, DATABASES={"default": outbox.for_django()}) == "1 1 1 1\n"

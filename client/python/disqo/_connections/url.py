@@ -169,7 +169,7 @@ def _client_arguments(text: str, given: Dict[str, Any]) -> Tuple[List[str], Dict
     options = {**given, **used}
     is_tls_switched_off = url.tls and not options["ssl"]
     if not is_tls_switched_off:
-        check_ca_file(used.get("ssl_ca_certs"), bool(options.get("ssl")))
+        check_ca_file(options.get("ssl_ca_certs"), bool(options.get("ssl")))
     return url.addresses, options
 
 

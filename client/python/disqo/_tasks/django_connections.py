@@ -87,6 +87,11 @@ class _ClosingExecutor(_Executor):
         return super().submit(call)
 
 
+def loaded_asgiref() -> Any:
+    """Return asgiref.sync if the application uses Django, or None."""
+    return _asgiref() if _MARK in sys.modules else None
+
+
 def _asgiref() -> Any:
     return importlib.import_module("asgiref.sync")
 

@@ -20,6 +20,7 @@ from ..task_format import COUNTS, Counts, read_body, to_json, with_counts
 from ..worker import Job, Postpone
 from .batch_state import BATCH_TASK, Part, read_state
 from .declarations import Declarations, Schedule
+from .django_connections import loaded_asgiref
 from .options import Options, for_now
 from .registry import Registry
 from .store import TaskState
@@ -71,6 +72,14 @@ class _Delivery(Job):
         return True  # nothing is retried here
 
 
+def _is_in_event_loop() -> bool:
+    try:
+        asyncio.get_running_loop()
+    except RuntimeError:
+        return False
+    return True
+
+
 def _complete(value: Any, _: object) -> Any:
     """Run a coroutine in a new event loop. That needs its own thread if the test itself is a coroutine."""
     async def wait() -> Any:
@@ -78,6 +87,9 @@ def _complete(value: Any, _: object) -> Any:
 
     if not is_unfinished(value):
         return value
+    asgiref = loaded_asgiref()
+    if asgiref and not _is_in_event_loop():  # so that queries run in the test's thread, which has its transaction
+        return asgiref.async_to_sync(wait)()
     context = contextvars.copy_context()
     with ThreadPoolExecutor(1) as thread:
         return thread.submit(lambda: context.run(asyncio.run, wait())).result()
@@ -266,7 +278,9 @@ class MemoryStore:
         return self.entries[job].progress if job in self.entries else None
 
     async def wait_async(self, job: str) -> Outcome:
-        return self.wait(job, None)
+        asgiref = loaded_asgiref()  # Django refuses queries in the thread of an event loop
+        outcome: Outcome = await asgiref.sync_to_async(self.wait)(job, None) if asgiref else self.wait(job, None)
+        return outcome
 
     def state(self, job: str) -> TaskState:
         entry = self.entries.get(job)

@@ -33,6 +33,7 @@ class DjangoApp(App):
         self._registry = DjangoRegistry(self._registry.store, self._registry.outbox)
         self._declarations = self._registry.declarations
         self._is_discovered = False
+        self._import_error: Optional[Exception] = None
 
     def _free_name(self, given: Optional[str], function: Callable[..., Any]) -> str:
         name = getattr(function, "__name__", "") if given is None else given
@@ -47,9 +48,15 @@ class DjangoApp(App):
         """Import the module tasks of each installed app."""
         if self._is_discovered:
             return
+        if self._import_error:  # a second import would only find that the module's first tasks exist already
+            raise self._import_error
         if not apps.ready and not apps.loading:
             django.setup()
-        modules = list(_task_modules())  # all first: app.declare may name a Django task of an earlier app
+        try:
+            modules = list(_task_modules())  # all first: app.declare may name a Django task of an earlier app
+        except Exception as e:
+            self._import_error = e
+            raise
         aliases = backends()
         for module in modules if aliases else []:
             for task in tasks_in(module):

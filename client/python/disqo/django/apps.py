@@ -6,16 +6,21 @@ from django.apps import AppConfig
 from django.core import checks
 from django.core.exceptions import ImproperlyConfigured
 
-from ._app import DjangoApp
+from .._worker.reasons import describe
+from ._app import DjangoApp, project_app
 from ._framework import backends
 
 
-def check_setting(**_: Any) -> List[Any]:
-    """Report a wrong DISQO. That does not connect to the broker."""
+def check_project(**_: Any) -> List[Any]:
+    """Report a wrong DISQO, and tasks that a worker could not load. That does not connect to the broker."""
     try:
         DjangoApp()
     except ImproperlyConfigured as e:
         return [checks.Error(str(e), id="disqo.E001")]
+    try:
+        project_app()._discover()
+    except Exception as e:  # an error would also stop commands that need no tasks, such as migrate
+        return [checks.Warning(f"disqo_worker cannot load the tasks: {describe(e)}", id="disqo.W001")]
     return []
 
 
@@ -27,5 +32,5 @@ class DisqoConfig(AppConfig):
     verbose_name = "Disqo"
 
     def ready(self) -> None:
-        checks.register(check_setting)
+        checks.register(check_project)
         backends()  # Django 6 registers the checks of its backends only when django.tasks is imported
