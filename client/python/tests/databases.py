@@ -55,7 +55,7 @@ def postgres() -> Iterator[Database]:
     """A server for all tests of a file. It refuses to run as root."""
     programs = max(glob.glob("/usr/lib/postgresql/*/bin"))
     user = "nobody" if os.getuid() == 0 else None
-    with tempfile.TemporaryDirectory() as directory:
+    with tempfile.TemporaryDirectory(dir="/tmp") as directory:  # that user may not reach TMPDIR
         if user:
             shutil.chown(directory, user)
         subprocess.run([f"{programs}/initdb", "-D", "data", "-U", "root", "-A", "trust", "-E", "UTF8", "--locale=C",
