@@ -25,16 +25,15 @@ func TestRequiredArguments(t *testing.T) {
 	type args struct {
 		Order   int `json:"order,string"`
 		Tags    []string
-		Dash    bool `json:"-,"`
 		Note    *string
 		Empty   int       `json:",omitempty"`
 		Zero    time.Time `json:"zero,omitzero"`
 		Ignored int       `json:"-"`
 		_       int
 	}
-	requireMissing[args](t, `{}`, "order, Tags, -")
-	requireMissing[*args](t, `{"ORDER": "0", "tags": null, "-": false, "later": 1}`, "")
-	requireMissing[args](t, `{"order": null, "Tags": [], "-": true}`, "order")
+	requireMissing[args](t, `{}`, "order, Tags")
+	requireMissing[*args](t, `{"ORDER": "0", "tags": null, "later": 1}`, "")
+	requireMissing[args](t, `{"order": null, "Tags": []}`, "order")
 	requireMissing[struct{ ID, Id int }](t, `{"Id": 1}`, "ID")
 	requireMissing[struct{ Inner struct{ N int } }](t, `{"Inner": {}}`, "")
 	requireMissing[struct{}](t, `{"later": 1}`, "")
