@@ -23,7 +23,7 @@ disqo.worker._FETCH_TIME = disqo.worker._LAST_TIME = 0.1
 leaked = []
 
 def note(text):
-    print("note:", text, os.getpid(), flush=True)
+    os.write(1, b"note: %s %d\\n" % (text.encode(), os.getpid()))  # print would mix the words of two threads
 
 @app.task
 def pid() -> int:

@@ -233,7 +233,7 @@ func TestRedisLogin(t *testing.T) {
 		"rediss://" + at + "?password=s3cret":           "only the number of a database",
 		"redis://:s3cret@" + at:                         "rediss://",
 		"redis://" + at + trust:                         "go with rediss://",
-		"redis://" + at + " --to redis://:s3cret@" + at: "use --user",
+		"redis://" + at + " --to redis://:s3cret@" + at: "must begin with disqo://",
 		"beanstalk://" + at + " --pattern x":            "only for Redis",
 	} {
 		words := strings.Fields(line)

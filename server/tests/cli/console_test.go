@@ -87,15 +87,16 @@ disqo() {
 		return
 		;;
 	esac
-	local port=7711 last= word
+	local port=7711 check=--healthcheck last= word
 	for word in "$@"; do
+		[[ $word != --http-port ]] || check=--readycheck # /healthz already answers while the node loads
 		[[ $last != --port ]] || port=$word
 		last=$word
 	done
 	stop "$port"
 	command disqo "$@" >"$run/$port.log" 2>&1 &
 	echo $! >"$run/$port.pid"
-	until command disqo --healthcheck "$@" >/dev/null 2>&1; do
+	until command disqo $check "$@" >/dev/null 2>&1; do
 		kill -0 $! || { cat "$run/$port.log"; return 1; }
 		sleep 0.05
 	done
