@@ -61,7 +61,6 @@ class App:
         self._client = client
         self._registry = Registry(BrokerStore(client), check_table(outbox))
         self._name = None if name is None else check_name("name", name)
-        self._declarations = self._registry.declarations
         self._queues: Dict[str, None] = {}  # of the tasks, in their order
 
     @overload
@@ -192,7 +191,7 @@ class App:
         grouprate: Optional[Tuple[int, Duration]] = None, groupactive: Optional[int] = None,
     ) -> None:
         """Declare all settings of the queues that match a name or glob, as in QSET. Nothing is sent until apply."""
-        self._declarations.add_queue(check_name("pattern", pattern), words_of(
+        self._registry.declarations.add_queue(check_name("pattern", pattern), words_of(
             ttl=ttl, retry=retry, maxtries=maxtries, backoff=backoff, keep=keep, maxcrashes=maxcrashes,
             onexpire=onexpire, maxjobs=maxjobs, maxbytes=maxbytes, groupmaxjobs=groupmaxjobs, rate=rate, burst=burst,
             active=active, breaker=breaker, fair=fair, ordered=ordered, grouprate=grouprate, groupactive=groupactive))
@@ -205,7 +204,7 @@ class App:
         """
         if self._name is None:
             raise InvalidValue('apply finds its schedules by the name of the app: use App(client, name="shop")')
-        return self._registry.store.apply(self._declarations, self._name)
+        return self._registry.store.apply(self._registry.declarations, self._name)
 
     def unschedule(self, name: str) -> bool:
         """Delete a schedule that Task.schedule has made, and return whether it existed."""

@@ -14,8 +14,9 @@ from ._tasks.declarations import Schedule
 from ._tasks.function import Function
 from ._tasks.offload import in_thread
 from ._tasks.options import Options, changed, check_flag, check_name
-from ._tasks.outbox import insert, insert_async, watch_rollback
+from ._tasks.outbox import insert, insert_async
 from ._tasks.registry import Registry
+from ._tasks.rollbacks import watch_rollback
 from .errors import InvalidValue
 from .task_format import write_body
 from .task_handles import Handle

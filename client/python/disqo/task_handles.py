@@ -6,7 +6,7 @@ from ._connections.durations import Duration, seconds_of
 from ._connections.node import ANSWER_TIME
 from ._tasks.function import Function
 from ._tasks.offload import in_thread
-from ._tasks.store import Store, TaskState
+from ._tasks.store import Store, TaskState, repaired_id
 from ._tasks.values import Mismatch
 from ._worker.handlers import Receipt
 from .errors import DisqoError, InvalidValue, TaskDead, TaskGone
@@ -14,11 +14,6 @@ from .results import Outcome
 from .task_format import COUNTS, Counts, from_json
 
 R = TypeVar("R", covariant=True)
-
-
-def _repaired(id: str) -> str:
-    """Return an id as it was before a query string made a space of each +. The broker would call such a job gone."""
-    return id.replace(" ", "+") if isinstance(id, str) else id
 
 
 def _result_in(outcome: Outcome, job: str, name: str) -> Optional[bytes]:
@@ -34,7 +29,7 @@ class Handle(Generic[R], Receipt):
     """An enqueued task. Store its id, and Task.handle returns it in any process. Awaiting it gives its result."""
 
     def __init__(self, store: Store, function: Function, id: str, unkept_in: Optional[str] = None) -> None:
-        self.id = _repaired(id)
+        self.id = repaired_id(id)
         self._store = store
         self._function = function
         self._unkept_in = unkept_in  # the queue, if the job is known to have no KEEP of its own
@@ -89,7 +84,7 @@ class BatchHandle(Receipt):
     """An enqueued batch. Store its id, and App.batch_handle returns it in any process. Awaiting it gives its counts."""
 
     def __init__(self, store: Store, id: str) -> None:
-        self.id = _repaired(id)
+        self.id = repaired_id(id)
         self._store = store
 
     def __repr__(self) -> str:

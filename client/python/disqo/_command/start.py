@@ -34,6 +34,7 @@ def _own_command() -> List[str]:
 def apply_declarations(app: App) -> str:
     """Apply an app's schedules and queue settings, and return lines that say what was done, or raise a DisqoError."""
     removed = app.apply()
-    return (f"queues set: {', '.join(app._declarations.queues) or 'none'}\n"
-            f"schedules set: {', '.join(app._declarations.schedules) or 'none'}\n"
+    declared = app._registry.declarations
+    return (f"queues set: {', '.join(declared.queues) or 'none'}\n"
+            f"schedules set: {', '.join(declared.schedules) or 'none'}\n"
             f"schedules removed: {', '.join(removed) or 'none'}")

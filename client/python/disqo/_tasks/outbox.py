@@ -5,12 +5,11 @@ import importlib
 import inspect
 import math
 import re
-from typing import Any, Dict, Protocol, Tuple
+from typing import Any, Dict, Tuple
 
 from .._connections.keys import key_options
 from ..errors import InvalidValue
 from .options import Options, check_together, for_now
-from .rollbacks import watch_rollback as watch_rollback  # noqa: F401
 from .transactions import Kind, is_mysql, kind_of, needs_await
 
 USUAL_TABLE = "disqo_outbox"
@@ -18,13 +17,6 @@ _COLUMNS = {"group": "group_key", "unique": "unique_key", "replace": "replaces"}
 _DATABASES = ("postgresql", "mysql", "mariadb")  # that the relay reads, as Django and SQLAlchemy name them
 
 Row = Dict[str, Any]
-
-
-class Cursor(Protocol):
-    """A cursor of the DB-API whose placeholder is %s, as with psycopg, PyMySQL, mysqlclient and Django."""
-
-    def execute(self, query: Any, parameters: Any, /) -> object:
-        """Run a statement."""
 
 
 def check_table(name: str) -> str:

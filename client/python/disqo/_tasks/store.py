@@ -23,6 +23,11 @@ _STATES: Dict[bytes, TaskState] = {
 _OUTCOMES: Dict[bytes, TaskState] = {b"done": "done", b"failed": "dead"}
 
 
+def repaired_id(id: str) -> str:
+    """Return an id as it was before a query string made a space of each +. The broker would call such a job gone."""
+    return id.replace(" ", "+") if isinstance(id, str) else id
+
+
 class Store(Protocol):
     """The methods without a description are those of Client."""
 

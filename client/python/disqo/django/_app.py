@@ -31,7 +31,6 @@ class DjangoApp(App):
         project = read_project()
         super().__init__(project.client, outbox=project.outbox, name=project.name)
         self._registry = DjangoRegistry(self._registry.store, self._registry.outbox)
-        self._declarations = self._registry.declarations
         self._is_discovered = False
         self._import_error: Optional[Exception] = None
 

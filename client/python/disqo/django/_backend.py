@@ -10,6 +10,7 @@ from django.core import checks
 from django.core.exceptions import ImproperlyConfigured
 
 from .._tasks.options import Options
+from .._tasks.store import repaired_id
 from ..errors import DisqoError, InvalidType, InvalidValue, UnreadableTask, code, own_errors
 from ..task_format import from_json, read_body, to_json
 from ._app import project_app
@@ -70,7 +71,7 @@ class DisqoBackend(OwnBackend, BaseTaskBackend):
 
     def get_result(self, result_id: str) -> Any:
         """Return a TaskResult, or raise TaskResultDoesNotExist. If the broker cannot tell, raise a DisqoError."""
-        job = str(result_id).replace(" ", "+")  # a URL may have damaged it
+        job = repaired_id(str(result_id))
         shown = _show(job)
         try:
             body = read_body(shown["body"])
