@@ -1,6 +1,7 @@
 package archive
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"fmt"
@@ -27,6 +28,7 @@ type Entry struct {
 	ID    jobid.ID
 	Queue string // the full name
 	Line  []byte // ends in "\n"; valid during the call that got it
+	Waits bool   // it is the job of a batch that waits for its tasks
 }
 
 // Archive has the selected records of some files and folders. If several files have an ID, the first counts; but see latest.go.
@@ -102,9 +104,13 @@ func (a *Archive) add(r *dump.Record, line span, savedAt unit.Millis) {
 }
 
 // stageOf returns the type in whose turn a record is imported. A pause that lets jobs in comes first, so that no worker gets them.
+// A batch of tasks comes after all other jobs and results, because its worker takes a missing task for lost.
 func stageOf(r *dump.Record) dump.Type {
 	if letsIn := r.Pause == "" || r.Pause == "out"; r.Type == dump.Pause && letsIn {
 		return dump.Header
+	}
+	if r.Type == dump.Job && bytes.HasPrefix(r.Body, []byte(`{"task":"disqo.batch"`)) && bytes.Contains(r.Body, []byte(`"waiting":["`)) {
+		return dump.Key
 	}
 	return r.Type
 }
@@ -128,7 +134,7 @@ func (a *Archive) Each(yield func(Entry) error) (err error) {
 			line = dump.AddShift(line, at.shift)
 		}
 		line = append(line, '\n')
-		if err := yield(Entry{at.kind, at.id, a.queues[at.queue], line}); err != nil {
+		if err := yield(Entry{at.kind, at.id, a.queues[at.queue], line, at.kind == dump.Job && at.stage != dump.Job}); err != nil {
 			return err
 		}
 	}

@@ -79,7 +79,7 @@ func drain(t *testing.T, a *Archive) (all records) {
 	require.NoError(t, a.Each(func(e Entry) error {
 		var r dump.Record
 		require.NoError(t, r.Parse(bytes.Clone(e.Line)))
-		require.Equal(t, Entry{r.Type, r.ID, string(r.StoreName()), e.Line}, e)
+		require.Equal(t, Entry{r.Type, r.ID, string(r.StoreName()), e.Line, false}, e)
 		require.Equal(t, len(e.Line)-1, bytes.IndexByte(e.Line, '\n'))
 		all = append(all, r)
 		return nil

@@ -32,6 +32,7 @@ var skipReasons = map[dump.Outcome]string{
 // batch has the records of one IMPORT command. They have the same type, so a pause cannot overtake a job that must be sent again.
 type batch struct {
 	kind    dump.Type
+	waits   bool // see archive.Entry
 	lines   []byte
 	records []batchRecord
 }
@@ -45,11 +46,12 @@ func (b *batch) fits(e archive.Entry) bool {
 	if len(b.records) == 0 {
 		return true
 	}
-	return e.Type == b.kind && len(b.records) < batchRecords && len(b.lines)+len(e.Line) <= batchBytes
+	return e.Type == b.kind && e.Waits == b.waits && len(b.records) < batchRecords && len(b.lines)+len(e.Line) <= batchBytes
 }
 
 func (b *batch) add(e archive.Entry) {
 	b.kind = e.Type
+	b.waits = e.Waits
 	b.lines = append(b.lines, e.Line...)
 	b.records = append(b.records, batchRecord{e.Queue, len(e.Line)})
 }

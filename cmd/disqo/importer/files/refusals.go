@@ -48,6 +48,18 @@ func (s *sender) holdBackFollowers() {
 	})
 }
 
+// holdBackWaiting leaves behind the batches of tasks if some of those may be missing.
+func (s *sender) holdBackWaiting() {
+	if !s.sent.waits || len(s.refused)+len(s.stuck) == 0 {
+		return
+	}
+	s.counted += s.sent.remove(func(_ int, queue string) bool {
+		s.refused[queue] = true
+		s.report.Fail(nouns[dump.Job], "a batch waits for the jobs that were left behind; repeat the import, or omit their queues with --pattern", example(queue), 1)
+		return true
+	})
+}
+
 // sequenceOf returns the sequence of a job, if it has one. It may ask the broker, so no batch may be waiting for its reply.
 func (s *sender) sequenceOf(line []byte) (_ dump.Sequence, ok bool) {
 	var r dump.Record

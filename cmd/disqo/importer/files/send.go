@@ -71,6 +71,7 @@ func (s *sender) advance(ctx context.Context) error {
 	s.next, s.sent = s.sent, s.next
 	s.leaveStuck()
 	s.holdBackFollowers()
+	s.holdBackWaiting()
 	s.postponePauses()
 	return s.send(ctx)
 }
