@@ -19,14 +19,14 @@ from .errors import (AddError, DisqoError, NotEnoughCopies, OutOfMemory, QueueFu
 from .results import Outcome
 from .task import Call, Task
 from .task_context import RunningTask, current_task
-from .task_format import Counts, Message
+from .task_format import Counts, FailedTask, Message
 from .task_handles import BatchHandle, Handle
 from .verdicts import Bury, Fail, Postpone, Retry
 from .worker import Job, Worker
 
 __all__ = [
-    "AddError", "App", "BatchHandle", "Bury", "Call", "Client", "Counts", "DisqoError", "Fail", "Handle", "Job",
-    "Message", "NotEnoughCopies", "OutOfMemory", "Outcome", "Postpone", "QueueFull", "QueuePaused", "Retry",
+    "AddError", "App", "BatchHandle", "Bury", "Call", "Client", "Counts", "DisqoError", "Fail", "FailedTask", "Handle",
+    "Job", "Message", "NotEnoughCopies", "OutOfMemory", "Outcome", "Postpone", "QueueFull", "QueuePaused", "Retry",
     "RunningTask", "Task", "TaskDead", "TaskGone", "Unanswered", "Unreachable", "WaitTimeout", "Worker",
     "current_task", "testing",
 ]

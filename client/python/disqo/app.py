@@ -213,12 +213,15 @@ class App:
     def batch(
         self, calls: Iterable[Call], *, then: Call, queue: Optional[str] = None, delay: Optional[Duration] = None,
         at: Optional[datetime] = None, unique: Optional[str] = None, unique_for: Optional[Duration] = None,
+        priority: Optional[int] = None,
     ) -> BatchHandle:
         """Enqueue up to 10,000 tasks, and a final task that runs when all of them have ended.
 
         The options are for the batch's own job. Its default queue is that of the final task.
+        priority is also the default for its tasks and the final one.
         """
         options = for_now(changed(_BATCH_OPTIONS, delay=delay, at=at, unique=unique, unique_for=unique_for))
+        urgency = changed({}, priority=priority)
         options["ttl"] = min(options.get("delay", 0) + _BATCH_TTL, SECONDS_MAX)
         tasks = list(itertools.islice(calls, TASKS_MAX + 1))
         if len(tasks) > TASKS_MAX:
@@ -230,7 +233,9 @@ class App:
         options["keep"] = max(KEEP_TIME, store.keep_of(queue, "add"))
         if then._has_result:
             then = dataclasses.replace(then, _options=keeping_result(self._registry, then._queue, then._options, "add"))
-        state = State(len(tasks), parts=parts_of(map(self._encode, tasks)), then=parts_of([self._encode(then)])[0])
+        encode = functools.partial(self._encode, urgency)
+        state = State(len(tasks), parts=parts_of(map(encode, tasks)), then=parts_of([encode(then)])[0])
+        options = changed(options, priority=state.priority_in(queue, priority))
         body = write_state(state, {})
         try:
             return BatchHandle(store, store.add(queue, body, options))
@@ -243,13 +248,15 @@ class App:
     async def batch_async(
         self, calls: Iterable[Call], *, then: Call, queue: Optional[str] = None, delay: Optional[Duration] = None,
         at: Optional[datetime] = None, unique: Optional[str] = None, unique_for: Optional[Duration] = None,
+        priority: Optional[int] = None,
     ) -> BatchHandle:
         """Enqueue a batch without blocking the event loop. Another thread iterates over calls."""
         return await in_thread(lambda: self.batch(
-            calls, then=then, queue=queue, delay=delay, at=at, unique=unique, unique_for=unique_for))
+            calls, then=then, queue=queue, delay=delay, at=at, unique=unique, unique_for=unique_for, priority=priority))
 
-    def _encode(self, call: Call) -> Tuple[str, Options, bytes]:
-        return call._queue, call._options, self._registry.send(call._name, call._values, call._args, bytes)
+    def _encode(self, defaults: Options, call: Call) -> Tuple[str, Options, bytes]:
+        body = self._registry.send(call._name, call._values, call._args, bytes)
+        return call._queue, {**defaults, **call._options}, body
 
     def batch_handle(self, id: str) -> BatchHandle:
         """Return the handle for the id of a batch. It does not ask the broker."""

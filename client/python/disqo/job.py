@@ -37,6 +37,7 @@ class Job:
     _crashes: int = field(default=0, init=False, repr=False)
     _max_tries: Optional[int] = field(default=None, init=False, repr=False)  # once the broker has been asked
     _task: Optional[str] = field(default=None, init=False, repr=False)  # the name in its body
+    _is_batch: bool = field(default=False, init=False, repr=False)
     _read_body: object = field(default=None, init=False, repr=False)  # a task's body, which is parsed only once
     _next_body: Optional[Text] = field(default=None, init=False, repr=False)
     _result: object = field(default=None, init=False, repr=False)

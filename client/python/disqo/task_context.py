@@ -2,11 +2,12 @@
 
 import threading
 from contextvars import ContextVar
-from dataclasses import dataclass
-from typing import Dict, Optional
+from dataclasses import dataclass, field
+from typing import Callable, Dict, List, Optional
 
+from ._tasks.offload import in_thread
 from .job import Job
-from .task_format import Counts
+from .task_format import Counts, FailedTask
 
 
 @dataclass(frozen=True)
@@ -17,6 +18,7 @@ class RunningTask:
     headers: Dict[str, str]
     counts: Optional[Counts]
     """How the tasks of a batch have ended, if this is its final task."""
+    _read_failed: Callable[[], List[FailedTask]] = field(default=list, repr=False, compare=False)
 
     @property
     def cancelled(self) -> threading.Event:
@@ -26,6 +28,14 @@ class RunningTask:
     def is_last_try(self) -> bool:
         """Return whether the task is dead if it fails now. See Job.is_last_try."""
         return self.job.is_last_try()
+
+    def failed_tasks(self) -> List[FailedTask]:
+        """Return the first 1,000 dead tasks of a batch, if this is its final task. It asks the broker for each one."""
+        return self._read_failed()
+
+    async def failed_tasks_async(self) -> List[FailedTask]:
+        """Return the dead tasks without blocking the event loop."""
+        return await in_thread(self._read_failed)
 
     def progress(self, text: str) -> None:
         """Say how far the task is, for Handle.progress and the dashboard. See Job.progress."""

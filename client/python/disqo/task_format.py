@@ -2,7 +2,7 @@
 
 import json
 from dataclasses import dataclass
-from typing import Any, Dict, NamedTuple, NoReturn, Optional
+from typing import Any, Dict, NamedTuple, NoReturn, Optional, Sequence
 
 from ._tasks.values import Mismatch, codec_for
 from .errors import InvalidType, UnreadableTask
@@ -17,6 +17,19 @@ class Counts:
     dead: int
     unknown: int
     """Were cancelled or have expired, or their outcome was lost. They may or may not have run."""
+
+
+@dataclass(frozen=True)
+class FailedTask:
+    """A dead task of a batch. If the broker no longer has it, all fields but id are None."""
+
+    id: str
+    number: Optional[int] = None
+    """Its position in the batch, from 0."""
+    task: Optional[str] = None
+    args: Optional[Dict[str, Any]] = None
+    """The arguments by name, in JSON's types."""
+    reason: Optional[str] = None
 
 
 @dataclass(frozen=True)
@@ -38,6 +51,7 @@ class Body(NamedTuple):
     args: Dict[str, Any]
     headers: Dict[str, str]
     counts: Optional[Counts]
+    failed: Sequence[str] = ()
 
 
 def _refuse_constant(name: str) -> NoReturn:
@@ -69,9 +83,10 @@ def write_body(task: str, args: Dict[str, Any], headers: Dict[str, str]) -> byte
     return to_json({"task": task, "args": args, "headers": headers})
 
 
-def with_counts(body: str, counts: Counts) -> str:
+def with_counts(body: str, counts: Counts, failed: Sequence[str] = ()) -> str:
     """Return the body of a batch's final task. The rest of it stays as it is, byte for byte."""
-    return f'{body.rstrip()[:-1]},"batch":{to_json(COUNTS.encode(counts)).decode()}}}'
+    ids = f',"failed":{to_json(failed).decode()}' if failed else ""
+    return f'{body.rstrip()[:-1]},"batch":{to_json(COUNTS.encode(counts)).decode()}{ids}}}'
 
 
 def read_body(data: bytes) -> Body:
@@ -92,4 +107,6 @@ def read_body(data: bytes) -> Body:
         counts = None if fields.get("batch") is None else COUNTS.decode(fields["batch"])
     except Mismatch as e:
         raise UnreadableTask(f'cannot read "batch" of {task}: {e}') from None
-    return Body(task, args or {}, headers, counts)
+    failed = fields.get("failed")
+    ids = [job for job in failed if isinstance(job, str)] if counts and isinstance(failed, list) else ()
+    return Body(task, args or {}, headers, counts, ids)

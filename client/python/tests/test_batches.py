@@ -3,59 +3,33 @@
 import asyncio
 import json
 from datetime import datetime, timedelta, timezone
-from typing import Any, Dict, Iterator, List
+from typing import Any, Iterator, List
 
 import pytest
-from apps import app_at, reason, serving
+from albums import Album
+from apps import reason, serving
 from broker import Broker, until
 
 import disqo
-from disqo import Counts
-from disqo._tasks import batch_steps
-from disqo._tasks.batch_state import State
+from disqo import Counts, FailedTask
+from disqo._tasks.batch_adding import Adder
+from disqo._tasks.batch_rounds import Batch
+from disqo._tasks.batch_state import read_state
 from disqo.task_format import read_body
 from disqo.worker import jobs_of
 
 pytestmark = pytest.mark.usefixtures("quick_stop")
 
 
-class Album:
-    """An app whose batches are in the queue "final", and their tasks in "images"."""
-
-    def __init__(self, broker: Broker, **options: Any) -> None:
-        self.broker = broker
-        self.app = app_at(broker, **options)
-        self.resized: List[int] = []
-        self.notified: List[Any] = []
-
-        @self.app.task(queue="images")
-        def resize(image: int) -> None:
-            if image < 0:
-                raise disqo.Bury("no such image")
-            self.resized.append(image)
-
-        @self.app.task(queue="final")
-        def notify() -> None:
-            self.notified.append(disqo.current_task().counts)
-
-        self.resize = resize
-        self.notify = notify
-
-    def batch(self, images: Any, **options: Any) -> disqo.BatchHandle:
-        return self.app.batch([self.resize.call(i) for i in images], then=self.notify.call(), **options)
-
-    def state(self, batch: disqo.BatchHandle) -> Dict[str, Any]:
-        return json.loads(self.broker.show(batch.id)[b"body"])["args"]
-
-    def start(self, batch: disqo.BatchHandle) -> List[str]:
-        """Let a worker add a batch's tasks, and return their ids."""
-        with serving(self.app, "final"):
-            return until(lambda: self.state(batch)["waiting"], "the tasks are added")
-
-
 @pytest.fixture
 def album(broker: Broker) -> Album:
     return Album(broker)
+
+
+def take(client: disqo.Client, queue: str = "final") -> Batch:
+    """Get a batch as a worker does, to run its rounds by hand."""
+    [job] = jobs_of(client.getjob([queue], 1, 60, False, tries=True))
+    return Batch(client, job, read_state(read_body(job.body).args), {})
 
 
 def test_format(album: Album) -> None:
@@ -88,6 +62,49 @@ def test_dead_and_cancelled_tasks_are_counted(broker: Broker, decode: bool) -> N
         assert album.app.batch_handle(batch.id).result(60) == Counts(120, 118, 1, 1) == batch.progress()
         until(lambda: album.notified, "the final task runs")
     assert album.notified == [Counts(120, 118, 1, 1)] and not batch.cancel()
+    [failed] = album.failed
+    assert failed == FailedTask(ids[1], 1, "resize", {"image": -1}, failed.reason)
+    assert "no such image" in (failed.reason or "")
+
+
+def test_final_task_gets_a_limited_list_of_dead_tasks(album: Album, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr("disqo._tasks.batch_state.FAILED_MAX", 2)
+    batch = album.app.batch([album.resize.call(-1)] * 3, then=album.notify.using(queue="later").call(), queue="final")
+    with serving(album.app):
+        assert batch.result(60) == Counts(3, 0, 3, 0)
+    deleted, kept = album.state(batch)["failed"]
+    for _ in range(2):  # the first one leaves a finished job
+        album.broker.run("DELJOB", deleted)
+    with serving(album.app, "later"):
+        until(lambda: album.notified, "the final task runs")
+    assert album.failed[0] == FailedTask(deleted)
+    assert [(task.id, task.task) for task in album.failed[1:]] == [(kept, "resize")]
+
+
+def test_priority(album: Album) -> None:
+    def priorities(batch: disqo.BatchHandle) -> List[Any]:
+        state = album.state(batch)
+        own = album.broker.show(batch.id)[b"priority"]
+        return [own, *(part["options"].get("priority") for part in (*state["parts"], state["then"]))]
+
+    urgent = album.resize.using(priority=3)
+    then = album.notify.call()
+    assert priorities(album.app.batch([album.resize.call(1), urgent.call(2)], then=then, priority=7)) == [7, 7, 3, 7]
+    assert priorities(album.app.batch([urgent.call(2)], then=then)) == [1024, 3, None]
+    assert priorities(album.app.batch([urgent.call(2)], then=then, queue="images")) == [3, 3, None]
+    assert priorities(asyncio.run(album.app.batch_async([], then=then, priority=0))) == [0, 0]
+    with pytest.raises(disqo.DisqoError, match="priority is from 0"):
+        album.batch([], priority=-1)
+
+
+def test_urgent_batch_overtakes_a_backlog(album: Album) -> None:
+    for _ in range(20):
+        album.resize.enqueue(0)
+    album.batch([1, 2], queue="images", priority=1)
+    client = disqo.Client(album.broker.address)
+    take(client, "images").run_round(1, lambda: True)
+    jobs = jobs_of(client.getjob(["images"], 3, 5, False, tries=True))
+    assert [read_body(job.body).args["image"] for job in jobs] == [1, 2, 0]
 
 
 def test_empty_batch_and_middleware(album: Album) -> None:
@@ -112,17 +129,13 @@ def test_empty_batch_and_middleware(album: Album) -> None:
     assert sorted(ran) == [("notify", "1"), ("notify", "3"), ("resize", "2")]
 
 
-def test_repeated_deliveries_add_nothing_twice(album: Album) -> None:
+def test_repeated_steps_add_nothing_twice(album: Album) -> None:
     batch = album.batch(range(3))
     client = disqo.Client(album.broker.address)
-    [job] = jobs_of(client.getjob(["final"], 1, 5, False, tries=True))
-    with pytest.raises(disqo.Postpone):
-        batch_steps.Delivery(client, job, read_body(job.body)).run()
-    with serving(album.app, "images"):
-        until(lambda: len(album.resized) == 3, "the tasks run")
-    for _ in range(2):  # as if each earlier worker had been killed before its report
-        batch_steps.Delivery(client, job, read_body(job.body)).run()
-    client.tell("NACK", [job.delivery], "FREE")
+    for _ in range(2):  # as if each worker had been killed before it saved the ids
+        assert Adder(client, batch.id, read_state(album.state(batch))).add_step()
+        with serving(album.app, "images"):
+            until(lambda: len(album.resized) == 3, "the tasks run")
     with serving(album.app):
         assert batch.result(60) == Counts(3, 3, 0, 0)
         until(lambda: album.notified, "the final task runs")
@@ -133,14 +146,64 @@ def test_repeated_deliveries_add_nothing_twice(album: Album) -> None:
 def test_cancel(album: Album) -> None:
     batch = album.batch(range(3))
     album.start(batch)
-    client = disqo.Client(album.broker.address)
-    [job] = jobs_of(client.getjob(["final"], 1, 60, False, tries=True))
+    followed = take(disqo.Client(album.broker.address))
     assert batch.cancel() and not batch.cancel()
-    with pytest.raises(disqo.Postpone):  # this worker has not heard of it yet, and finds that all tasks are gone
-        batch_steps.Delivery(client, job, read_body(job.body)).run()
-    assert album.broker.jobs() == 0
+    followed.run_round(1, lambda: True)  # this worker has not heard of it yet, and finds that all tasks are gone
+    assert followed.is_over and album.broker.jobs() == 0
     with pytest.raises(disqo.TaskGone):
         batch.progress()
+
+
+def test_cancelling_a_young_batch_leaves_one_step(album: Album, monkeypatch: pytest.MonkeyPatch) -> None:
+    batch = album.batch(range(3000))
+    followed = take(disqo.Client(album.broker.address))
+    followed.run_round(1, lambda: True)
+    delete = album.app._client.cancel
+
+    def add_more_and_delete(job: str) -> bool:
+        followed.run_round(1, lambda: True)
+        return delete(job)
+
+    monkeypatch.setattr(album.app._client, "cancel", add_more_and_delete)
+    assert batch.cancel() and album.broker.run("QLEN", "images") == 0
+    followed.run_round(1, lambda: True)
+    assert followed.is_over and album.broker.run("QLEN", "images") == 500
+
+
+def test_cancel_can_be_repeated_after_it_has_deleted_only_the_batch(album: Album) -> None:
+    batch = album.batch(range(3))
+    album.start(batch)
+    album.broker.run("DELJOB", batch.id, "UNFINISHED", "CLUSTER")
+    assert not batch.cancel() and album.broker.jobs() == 0
+
+
+def test_only_refused_tasks_are_added_again(album: Album, monkeypatch: pytest.MonkeyPatch) -> None:
+    batch = album.batch(range(5))
+    state = read_state(album.state(batch))
+    adder = Adder(disqo.Client(album.broker.address), batch.id, state)
+    full = disqo.OutOfMemory("OOM")
+    with monkeypatch.context() as patch:
+        patch.setattr(adder, "_add", lambda _: [b"a", full, b"c", full, full])
+        assert adder.add_step() and not adder.has_step()
+    assert [(part.first, len(part.bodies)) for part in state.parts] == [(1, 1), (3, 2)]
+    adder.begin_pass()
+    for queued in 1, 3:  # at first, the queue gets only one task
+        assert adder.add_step() and album.broker.run("QLEN", "images") == queued
+    assert [album.broker.show(job)[b"unique"][-2:] for job in state.waiting[2:]] == [b":1", b":3", b":4"]
+
+
+def test_finished_batch_keeps_only_what_was_asked_for(album: Album) -> None:
+    @album.app.task(queue="images")
+    def measure() -> int:
+        return 7
+
+    album.broker.run("QSET", "archive", "KEEP", 60)
+    calls = [album.resize.call(i) for i in range(600)]
+    calls += [measure.call(), album.resize.using(keep=60).call(1), album.resize.using(queue="archive").call(1)]
+    with serving(album.app, ["final", "images", "archive"]):
+        assert album.app.batch(calls, then=album.notify.call()).result(60) == Counts(603, 603, 0, 0)
+        until(lambda: album.broker.run("INFO")["finished_jobs"] == 4, "only three tasks and the batch stay")
+    assert album.broker.run("INFO")["used_memory_keys"] < 2000
 
 
 def test_paused_queue_holds_up_only_its_own_tasks(album: Album) -> None:
@@ -157,20 +220,23 @@ def test_paused_queue_holds_up_only_its_own_tasks(album: Album) -> None:
 
 
 def test_limited_worker_fails_with_the_reason_and_goes_on(broker: Broker) -> None:
-    broker.run("ACL", "SETUSER", "ann", "on", ">pw", "~final", "~images", "+@consume", "+show", "+addjob")
+    broker.run("ACL", "SETUSER", "ann", "on", ">pw", "~final", "~images", "+@consume", "+show", "+addjob", "+waitjob")
     album = Album(broker, username="ann", password="pw")
-    batch = album.batch(range(3))
+    calls = [album.resize.call(0), album.resize.using(queue="other").call(1)]
+    batch = album.app.batch(calls, then=album.notify.call())
     with serving(album.app):
-        assert "waitjob" in until(lambda: reason(broker, batch.id), "the batch fails").lower()
-        assert len(album.state(batch)["waiting"]) == 3, "it has saved its state"
-        broker.run("ACL", "SETUSER", "ann", "+waitjob")
-        assert batch.result(60) == Counts(3, 3, 0, 0)
+        until(lambda: "the batch cannot go on" in reason(broker, batch.id), "the batch fails")
+        assert broker.show(batch.id)[b"tries"] > 0 and len(album.state(batch)["parts"]) == 1
+        broker.run("ACL", "SETUSER", "ann", "~other")
+        with serving(album.app, "other"):
+            assert batch.result(60) == Counts(2, 2, 0, 0)
 
 
-def test_slow_tasks_do_not_hide_the_others() -> None:
-    state = State(5, waiting=list("abcde"))
-    state.count({"b": "done", "d": "gone"})
-    assert (state.waiting, state.counts()) == (list("eac"), Counts(5, 1, 0, 1))
+def test_worker_without_the_right_to_show(broker: Broker) -> None:
+    broker.run("ACL", "SETUSER", "ann", "on", ">pw", "~*", "+@consume", "+addjob", "+waitjob")
+    album = Album(broker, username="ann", password="pw")
+    with serving(album.app):
+        assert album.batch(range(30)).result(60) == Counts(30, 30, 0, 0)
 
 
 def test_refusals(album: Album) -> None:

@@ -85,6 +85,21 @@ def test_errors_and_batches(notes: Notes) -> None:
     assert notes.written == ["good", Counts(2, 1, 1, 0), Counts(0, 0, 0, 0)]
 
 
+def test_final_task_lists_the_dead_tasks(notes: Notes) -> None:
+    @notes.app.task
+    async def report() -> None:
+        notes.written.extend(await disqo.current_task().failed_tasks_async())
+
+    with capture(notes.app) as tasks:
+        notes.app.batch([notes.note.call("good"), notes.note.call("bad")], then=report.call())
+        with pytest.raises(KeyError):
+            tasks.run()
+        tasks.run()
+    [_, failed] = notes.written
+    assert (failed.number, failed.task, list(failed.args.values())) == (1, "note", ["bad"])
+    assert "KeyError" in failed.reason and disqo.current_task().failed_tasks() == []
+
+
 def test_endless_task_fails_the_test(notes: Notes) -> None:
     @notes.app.task
     def poll() -> None:

@@ -13,6 +13,8 @@ BATCH_TASK = "disqo.batch"
 TASKS_MAX = 10_000
 PART_MAX = 500  # bodies
 KEEP_TIME = 86400  # seconds for which the broker keeps a finished batch, and at least each of its tasks
+USUAL_PRIORITY = 1024
+FAILED_MAX = 1000  # ids
 
 _JOB_OPTIONS = ("delay", "at", "retry", "ttl", "keep", "priority", "maxtries", "backoff", "group")
 
@@ -33,7 +35,7 @@ class Part:
 
 @dataclass
 class State:
-    """The fields are in the order of the body, in which the dashboard reads the counts."""
+    """The fields are in the order of the body."""
 
     total: int
     done: int = 0
@@ -43,6 +45,8 @@ class State:
     then: Optional[Part] = None
     parts: List[Part] = field(default_factory=list)
     waiting: List[str] = field(default_factory=list)
+    failed: List[str] = field(default_factory=list)
+    error: str = ""
 
     def counts(self) -> Counts:
         """Return the counts so far."""
@@ -52,20 +56,23 @@ class State:
         """Return how many tasks are not counted yet."""
         return len(self.waiting) + sum(len(part.bodies) for part in self.parts)
 
-    def count(self, outcomes: Dict[str, str]) -> None:
-        """Count the waiting tasks that have these replies of WAITJOB, by their ids.
+    def count(self, statuses: Dict[str, str]) -> None:
+        """Count the waiting tasks that have these replies of WAITJOB, by their ids."""
+        ended = [job for job in self.waiting if job in statuses]
+        dead = [job for job in ended if statuses[job] == "dead"]
+        done = sum(statuses[job] == "done" for job in ended)
+        self.done += done
+        self.dead += len(dead)
+        self.unknown += len(ended) - done - len(dead)
+        self.failed = (self.failed + dead)[:FAILED_MAX]
+        self.waiting = [job for job in self.waiting if job not in statuses]
 
-        The tasks that they have overtaken go to the end, so that slow ones do not hide those behind them.
-        """
-        ended = [i for i, job in enumerate(self.waiting) if job in outcomes]
-        if not ended:
-            return
-        statuses = [outcomes[self.waiting[i]] for i in ended]
-        self.done += statuses.count("done")
-        self.dead += statuses.count("dead")
-        self.unknown += len(statuses) - statuses.count("done") - statuses.count("dead")
-        overtaken = [job for job in self.waiting[:ended[-1]] if job not in outcomes]
-        self.waiting = self.waiting[ended[-1] + 1:] + overtaken
+    def priority_in(self, queue: str, own: Optional[int]) -> Optional[int]:
+        """Return the priority of the batch's job, with which it cannot get behind its own tasks."""
+        parts = [part for part in (*self.parts, self.then) if part and part.queue == queue]
+        first = USUAL_PRIORITY if own is None else own
+        priority: int = min([first, *(part.job_options().get("priority", first) for part in parts)])
+        return own if priority == first else priority
 
 
 _STATE = codec_for(State)
@@ -86,7 +93,8 @@ def parts_of(tasks: Iterable[Tuple[str, Options, bytes]]) -> List[Part]:
 
 def write_state(state: State, headers: Dict[str, str]) -> bytes:
     """Return the body of a batch's job."""
-    return write_body(BATCH_TASK, _STATE.encode(state), headers)
+    args = {name: value for name, value in _STATE.encode(state).items() if value or name not in ("failed", "error")}
+    return write_body(BATCH_TASK, args, headers)
 
 
 def read_state(args: Dict[str, Any]) -> State:

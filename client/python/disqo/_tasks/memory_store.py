@@ -8,7 +8,7 @@ import math
 import threading
 from concurrent.futures import ThreadPoolExecutor
 from dataclasses import dataclass, field
-from typing import Any, Callable, Dict, List, Optional, Set, Tuple, Union, cast
+from typing import Any, Callable, Dict, List, Optional, Sequence, Set, Tuple, Union, cast
 
 from .._connections.keys import key_options
 from .._worker.handlers import is_unfinished
@@ -16,9 +16,9 @@ from .._worker.progress import encode
 from .._worker.reasons import describe
 from ..errors import DisqoError, InvalidValue, UnreadableTask
 from ..results import Outcome, result_option
-from ..task_format import COUNTS, Counts, read_body, to_json, with_counts
+from ..task_format import COUNTS, Counts, FailedTask, read_body, to_json, with_counts
 from ..worker import Job, Postpone
-from .batch_state import BATCH_TASK, Part, read_state
+from .batch_state import BATCH_TASK, FAILED_MAX, Part, read_state
 from .declarations import Declarations, Schedule
 from .django_connections import loaded_asgiref
 from .options import Options, for_now
@@ -240,7 +240,8 @@ class MemoryStore:
 
     def _finish_batch(self, batch: _Batch) -> None:
         if batch.then:
-            body = with_counts(batch.then.bodies[0], batch.counts())
+            failed = [job for job, status in batch.statuses.items() if status == "dead"]
+            body = with_counts(batch.then.bodies[0], batch.counts(), failed[:FAILED_MAX])
             self.add(batch.then.queue, body.encode(), batch.then.job_options())
         self._end(batch.entry, Outcome("done", to_json(COUNTS.encode(batch.counts()))))
 
@@ -320,3 +321,13 @@ class MemoryStore:
             if task.outcome is None:
                 self.cancel(task.id)
         return True
+
+    def failed_tasks(self, jobs: Sequence[str]) -> List[FailedTask]:
+        return [_failed_task(self.entries[job]) for job in jobs]
+
+
+def _failed_task(entry: Entry) -> FailedTask:
+    if not entry.batch or not entry.outcome or entry.outcome.status != "dead":
+        return FailedTask(entry.id)
+    body = read_body(entry.body)
+    return FailedTask(entry.id, entry.batch.tasks.index(entry), body.task, body.args, entry.outcome.reason)

@@ -71,6 +71,9 @@ class Registry:
         message = Message(name, dict(values), {})
         return await _around_async(self.on_enqueue, message, lambda: add(write_body(name, args, message.headers)))
 
+    def _running(self, job: Job, body: Body) -> RunningTask:
+        return RunningTask(job, body.headers, body.counts, lambda: self.store.failed_tasks(body.failed))
+
     def run(self, job: Job, body: Body, complete: Callable[[Any, object], object]) -> None:
         """Call a task's function inside the middleware, and set the job's result.
 
@@ -82,7 +85,7 @@ class Registry:
             raise UnreadableTask(f"unknown task {body.task}")
         values = function.read_args(body.args)
         call = functools.partial(function.call, values)
-        token = running.set(RunningTask(job, body.headers, body.counts))
+        token = running.set(self._running(job, body))
         try:
             message = Message(body.task, dict(values), body.headers)
             value = _around(self.on_run, message, lambda: complete(call(), job.cancelled))
@@ -102,7 +105,7 @@ class Registry:
         function = self.functions.get(body.task)
         if function is None or not self.on_dead:
             return
-        token = running.set(RunningTask(job, body.headers, body.counts))
+        token = running.set(self._running(job, body))
         try:
             message = Message(body.task, function.read_args(body.args), body.headers)
             for hook in self.on_dead:

@@ -1,16 +1,17 @@
 """Where an app's tasks go: to a broker, or in a unit test to disqo.testing."""
 
-from typing import Any, Callable, Dict, List, Literal, Optional, Protocol
+from typing import Any, Callable, Dict, List, Literal, Optional, Protocol, Sequence
 
 import redis
 
 from .._connections.keys import cancel
+from .._connections.replies import fields
 from ..client import Client
 from ..errors import InvalidValue, Unanswered, UnreadableTask, code, own_errors, temporary
 from ..results import Outcome
-from ..task_format import Counts, read_body
+from ..task_format import Counts, FailedTask, read_body
+from .batch_count import Count, show_each
 from .batch_state import BATCH_TASK, State, read_state
-from .batch_steps import count_ended
 from .declarations import Declarations, Schedule, send_schedule
 from .offload import in_turns
 from .options import Options, for_now
@@ -79,6 +80,9 @@ class Store(Protocol):
     def cancel_batch(self, job: str) -> bool:
         """Cancel a batch and its unfinished tasks, and return whether the batch was unfinished."""
 
+    def failed_tasks(self, jobs: Sequence[str]) -> List[FailedTask]:
+        """Return what is known about the dead tasks of a batch."""
+
 
 class BrokerStore:
     """The Store of a real broker."""
@@ -144,30 +148,57 @@ class BrokerStore:
         return bool(self._client.execute("UNSCHEDULE", name))
 
     def batch_counts(self, job: str) -> Optional[Counts]:
-        state = self._state(job)
+        state = self._batch_state(job)
         if state is None:
             return None
-        count_ended(self._client, state)
+        count = Count(self._client)
+        count.run(state.waiting)
+        if "gone" in count.statuses.values() and self._batch_state(job) is None:  # it deletes its tasks at its end
+            return None
+        state.count(count.statuses)
         return state.counts()
 
     @own_errors()
     def cancel_batch(self, job: str) -> bool:
-        state = self._state(job)
-        if state is None or not self._client.cancel(job):  # first, or it would count its tasks as unknown and finish
+        earlier = self._batch_state(job, even_deleted=True)
+        if earlier is None:
             return False
-        for start in range(0, len(state.waiting), _CANCEL_MAX):
-            cancel(self._client._nodes, state.waiting[start:start + _CANCEL_MAX])
-        return True
+        is_cancelled = self._client.cancel(job)  # first, or it would count its tasks as unknown and finish
+        last = self._batch_state(job, even_deleted=True)  # its worker may have added more tasks meanwhile
+        if not is_cancelled and last is None:
+            return False
+        tasks = list(dict.fromkeys(earlier.waiting + (last.waiting if last else [])))
+        for start in range(0, len(tasks), _CANCEL_MAX):
+            cancel(self._client._nodes, tasks[start:start + _CANCEL_MAX])
+        return is_cancelled
 
     @own_errors()
-    def _state(self, job: str) -> Optional[State]:
+    def _batch_state(self, job: str, even_deleted: bool = False) -> Optional[State]:
+        """Return the state of a batch that has not ended."""
         shown = self._client._show_at_owner(job)
-        if not shown or shown["state"] in (b"acked", b"finished"):
+        is_deleted = shown.get("outcome") == b"deleted"
+        if not shown or (shown["state"] in (b"acked", b"finished") and not (even_deleted and is_deleted)):
             return None
         body = read_body(shown["body"])
         if body.task != BATCH_TASK:
             raise InvalidValue(f"job {job} is not a batch, but the task {body.task}")
         return read_state(body.args)
+
+    def failed_tasks(self, jobs: Sequence[str]) -> List[FailedTask]:
+        return [_failed_task(job, reply) for job, reply in zip(jobs, show_each(self._client, jobs, "CLUSTER"))]
+
+
+def _failed_task(job: str, reply: Any) -> FailedTask:
+    if isinstance(reply, Exception):
+        raise reply
+    shown = fields(reply or [])
+    try:
+        body = read_body(shown.get("body") or b"")
+    except UnreadableTask:
+        return FailedTask(job)
+    number = shown.get("unique", b"").rpartition(b":")[2]
+    reason = (shown.get("reason") or b"").decode(errors="replace")
+    return FailedTask(job, int(number) if number.isdigit() else None, body.task, body.args, reason)
 
 
 def _is_batch_under_way(shown: Dict[str, Any]) -> bool:

@@ -2,23 +2,28 @@
 
 import concurrent.futures
 import contextlib
+import dataclasses
 import functools
 import os
 import time
-from typing import Any, Callable, Optional, Sequence, Union
+from typing import Any, Callable, NoReturn, Optional, Sequence, Union
 
 from .._command.culprits import Culprits
 from .._worker.failures import show
 from .._worker.job_log import log
 from ..client import Client
-from ..errors import UnreadableTask
+from ..errors import DisqoError, UnreadableTask
 from ..task_format import Body, read_body
-from ..verdicts import Bury
+from ..verdicts import Bury, Postpone
 from ..worker import Job, Worker
-from .batch_state import BATCH_TASK
-from .batch_steps import Delivery
+from .batch_follower import Follower
+from .batch_rounds import Batch, is_ordered
+from .batch_state import BATCH_TASK, read_state, write_state
 from .django_connections import DjangoRunner
 from .registry import Registry
+
+_RETURN_TIME = 3.0  # seconds after the last task in which the batches may go back to their queues
+_HURRIED_RETURN_TIME = 0.5
 
 
 class TaskWorker(Worker):
@@ -30,6 +35,7 @@ class TaskWorker(Worker):
         super().__init__(client, queues, self._run_task, **options)
         self._registry = registry
         self._culprits: Optional[Culprits] = None  # of its supervisor
+        self._follower = Follower(client)
         self._endings.runs_tasks = True
 
     def _serve(self) -> None:
@@ -38,12 +44,20 @@ class TaskWorker(Worker):
             error = self._runner.call(hook)
             if error is not None:
                 raise error
+        self._follower = Follower(self._client)  # each run has its own
         try:
             super()._serve()
         finally:
             if self._shift.pid == os.getpid():  # under gevent, a fork copies this thread
                 for hook in reversed(self._registry.on_stop):
                     self._call_hook("on_stop", functools.partial(self._call_on_stop, hook))
+
+    def _finish(self) -> None:
+        if not self._shift.retiring:  # otherwise a process may end before its batches have had a round
+            self._follower.stop()
+        super()._finish()
+        self._follower.stop()
+        self._follower.wait(_HURRIED_RETURN_TIME if self._shift.hurried else _RETURN_TIME)
 
     def _call_on_stop(self, hook: Callable[[], object]) -> None:
         """Wait only a limited time for a coroutine: a stuck task may block the event loop."""
@@ -59,6 +73,7 @@ class TaskWorker(Worker):
         except UnreadableTask:
             return  # the handler raises it again
         job._task = body.task
+        job._is_batch = body.task == BATCH_TASK
 
     def _run_task(self, job: Job) -> None:
         if job._crashes and self._culprits:
@@ -79,10 +94,18 @@ class TaskWorker(Worker):
 
     def _call_task(self, job: Job) -> None:
         body = _body_of(job)
-        if body.task == BATCH_TASK:
-            Delivery(self._client, job, body).run()
+        if job._is_batch:
+            self._take_batch(job, body)
         else:
             self._registry.run(job, body, self._runner.complete)
+
+    def _take_batch(self, job: Job, body: Body) -> NoReturn:
+        state = read_state(body.args)
+        if state.error:
+            job.set_body(write_state(dataclasses.replace(state, error=""), body.headers))
+            raise DisqoError(f"the batch cannot go on: {state.error}")
+        yields = is_ordered(self._client, job.queue)
+        raise Postpone(self._follower.follow(Batch(self._client, job, state, body.headers)), yield_place=yields)
 
     def _label_of(self, job: Job) -> str:
         """Return a job's task for metrics, or "" for an unknown one: its name could be anything."""

@@ -126,7 +126,8 @@ class Roster:
             if starts:
                 entry.started = time.monotonic()
                 self._running[job.id] = entry
-                self._shift.count_start()
+                if not job._is_batch:  # the next process gets it again, so it would never come to the tasks
+                    self._shift.count_start()
             if entry is self._suspect:
                 self._alone_until = time.monotonic() + _ISOLATION_TIME
             return starts
