@@ -17,6 +17,7 @@ import type { Metrics, RunOutcome } from './metrics';
 import type { Piggyback } from './piggyback';
 import { Report, Reporter, wordsOf } from './reporter';
 import { RunningJob } from './running-job';
+import type { Follower } from './tasks/batch-follower';
 import { now, sharedController } from './time';
 import { timing } from './timing';
 import { Postpone } from './verdicts';
@@ -37,6 +38,7 @@ export interface WorkerState extends WorkerSetup {
   readonly judge: Judge;
   readonly reporter: Reporter;
   readonly piggyback: Piggyback;
+  readonly follower: Follower;
   readonly timeLimit: number;
   readonly logOutcomes: boolean;
   readonly done?: DoneHook;
@@ -58,6 +60,8 @@ export interface Handover {
 export class Attempt {
   result?: Buffer | string;
   nextBody?: Buffer | string;
+  /** Is called when the broker has taken the handler's Postpone. */
+  onPostponed?: () => void;
   readonly lease: Lease;
 
   private cancellation?: CancelledError; // the first one counts
@@ -74,6 +78,10 @@ export class Attempt {
     isolation.enter();
     this.lease = new Lease(worker.client.nodes, delivery, () =>
       this.cancel(new CancelledError('LEASELOST', 'the job was cancelled, or another worker may have it')));
+  }
+
+  get follower(): Follower {
+    return this.worker.follower;
   }
 
   get stuck(): boolean {
@@ -222,7 +230,7 @@ export class Attempt {
     }
     const postpones = error instanceof Postpone && delivery.retries;
     this.record(cancellation && !postpones ? 'interrupted' : 'postponed', seconds);
-    return report;
+    return postpones ? { ...report, onAccepted: this.onPostponed } : report;
   }
 
   /** Fails the job although its handler still runs. */

@@ -12,6 +12,7 @@ export type { Monitor } from './monitor';
 export type { Reply } from './resp';
 export { App } from './tasks/app';
 export type { AppOptions, TaskRun, WorkerTaskRun } from './tasks/app';
+export type { FailedTask } from './tasks/batch-failed';
 export { capture } from './tasks/capture';
 export type { Capture, CapturedJob, TaskCapture } from './tasks/capture';
 export { TaskError } from './tasks/handles';

@@ -13,6 +13,7 @@ import { labelOf } from './log';
 import { Piggyback } from './piggyback';
 import { classify } from './problems';
 import { Reporter } from './reporter';
+import { Follower } from './tasks/batch-follower';
 import { reasonOf, summaryOf } from './text';
 import { FIRST_PAUSE_MS, jitter, LONGEST_PAUSE_MS, now, pause, sharedController } from './time';
 import { timing } from './timing';
@@ -52,6 +53,7 @@ export class Run {
       judge: new Judge(client, log, this.concurrency),
       reporter: new Reporter(client.nodes, log, this.graceOver.signal),
       piggyback: new Piggyback(client.nodes, this.fetcher, () => this.mayFetchWithReport()),
+      follower: new Follower(client, log, this.stopping.signal),
       timeLimit: options.timeLimit ?? 0,
       logOutcomes: options.logOutcomes ?? false,
       done: options.done && new DoneHook(options.done, log),
@@ -78,6 +80,7 @@ export class Run {
     clearTimeout(this.timer);
     this.abandonAt = 0;
     this.graceOver.abort();
+    this.state.follower.halt();
     unwatch();
     if (refusal) {
       throw refusal;
@@ -197,13 +200,14 @@ export class Run {
     return new Promise((resolve) => { this.wake = resolve; });
   }
 
-  /** Waits until all jobs are reported. */
+  /** Waits until all jobs are reported, and the batches have gone back. */
   private async drain(): Promise<void> {
     while (this.attempts.size > 0) {
       await this.change();
     }
     await Promise.all(this.lateReports);
     await this.state.reporter.drain();
+    await this.state.follower.drain();
     await this.state.onDead?.drain();
   }
 

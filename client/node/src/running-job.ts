@@ -24,10 +24,15 @@ export class RunningJob implements WorkerJob {
     this.attempt = () => attempt;
   }
 
-  /** Tells the worker which task a job has, for its log and metrics. The jobs of `capture` have no worker. */
+  /** The jobs of `capture` have no worker, and so no attempt. */
+  static attemptOf(job: WorkerJob): Attempt | undefined {
+    return job instanceof RunningJob ? job.attempt() : undefined;
+  }
+
+  /** Tells the worker which task a job has, for its log and metrics. */
   static setTask(job: WorkerJob, task: string | undefined, registered: boolean): void {
-    if (job instanceof RunningJob) {
-      const { delivery } = job.attempt();
+    const delivery = RunningJob.attemptOf(job)?.delivery;
+    if (delivery) {
       delivery.task = task;
       delivery.registered = registered;
     }

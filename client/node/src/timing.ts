@@ -1,4 +1,4 @@
-/** The times, in milliseconds, by which a worker treats handlers that do not end. Only tests change them. */
+/** The times, in milliseconds, by which a worker treats its batches, and handlers that do not end. Only tests change them. */
 export const timing = {
   /** After its time limit, until a handler is stuck. */
   stuckMs: 5000,
@@ -12,4 +12,8 @@ export const timing = {
   lastReportsMs: 2000,
   /** For which it waits for calls of `onDead` when nothing else is left. */
   hooksMs: 5000,
+  /** For which it waits for the rounds of its batches, before it gives those back. */
+  roundsMs: 3000,
+  /** Between two parks of all batches that a worker follows. */
+  parkMs: 5000,
 };

@@ -136,6 +136,16 @@ export class Waiting {
 
 /** Sends commands that may block, on a connection of their own. The signal closes that connection. */
 export async function sendAlone(node: Node, commands: Word[][], limitMs: number, signal?: AbortSignal): Promise<Reply[]> {
+  return (await settleAlone(node, commands, limitMs, signal)).map((result) => {
+    if (result.status === 'rejected') {
+      throw result.reason;
+    }
+    return result.value;
+  });
+}
+
+/** Works like `sendAlone`, but returns the outcome of each command. */
+export async function settleAlone(node: Node, commands: Word[][], limitMs: number, signal?: AbortSignal): Promise<PromiseSettledResult<Reply>[]> {
   const aborted = (): Error => new Error('the call was aborted'); // the signal's own reason could be mistaken for a failure of the node
   if (signal?.aborted) {
     throw aborted();
@@ -143,11 +153,10 @@ export async function sendAlone(node: Node, commands: Word[][], limitMs: number,
   const connection = node.borrow();
   const abort = (): void => connection.abort(aborted());
   signal?.addEventListener('abort', abort);
-  const replies = commands.map((words) => connection.send(words, limitMs));
-  await Promise.allSettled(replies);
+  const results = await Promise.allSettled(commands.map((words) => connection.send(words, limitMs)));
   signal?.removeEventListener('abort', abort);
   node.giveBack(connection);
-  return Promise.all(replies);
+  return results;
 }
 
 function outcomeOf(reply: Reply): Outcome {

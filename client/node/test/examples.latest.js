@@ -14,9 +14,10 @@ test('the examples of TASKS.md run', async (t) => {
   const broker = await startBroker(t);
   const page = fs.readFileSync(path.join(path.dirname(require.resolve('disqo/package.json')), 'TASKS.md'), 'utf8');
   const program = [...page.matchAll(/^```js\n([^]*?)^```$/gm)].map((match) => match[1]).join('\n');
-  const { stdout } = await runScript('module', `${program.replace('127.0.0.1:7711', broker.address)}\nawait worker.stop();`);
-  for (const text of ['receipt for order 7', 'cancelled: true', 'report.pdf', 'total: 50, done: 50', 'receipt for order 8',
-    "state: 'done', file: 'report.pdf'", 'removed schedules: []']) {
+  const end = 'await client.wait(await client.find(\'default\', `${batch.id}:then`) ?? batch.id);\nawait worker.stop();';
+  const { stdout } = await runScript('module', `${program.replace('127.0.0.1:7711', broker.address)}\n${end}`);
+  for (const text of ['receipt for order 7', 'cancelled: true', 'report.pdf', 'total: 50, done: 49, dead: 1', 'receipt for order 8',
+    "state: 'done', file: 'report.pdf'", 'removed schedules: []', 'not resized: 13 the file is corrupt']) {
     assert.ok(stdout.includes(text), `${text} is missing in ${stdout}`);
   }
 });

@@ -33,7 +33,7 @@ test('a handle tells each state of its task', async (t) => {
   await assert.rejects(handle.state(), (error) => error instanceof UnreachableError || error instanceof UnansweredError);
 });
 
-test('a batch is running between its deliveries', async (t) => {
+test('a batch is running while it is parked', async (t) => {
   const broker = await startBroker(t);
   const app = new App(broker.client);
   const task = app.task('task', () => undefined, { queue: 'q' });
@@ -44,7 +44,7 @@ test('a batch is running between its deliveries', async (t) => {
   broker.work((job) => app.run(job));
   await until('the batch is postponed', async () => (await broker.client.show(batch.id)).state === 'delayed');
   assert.equal(await batch.state(), 'running');
-  await broker.client.cancelKey('idle', `${batch.id}:0`);
+  await until('its task is cancelled', () => broker.client.cancelKey('idle', `${batch.id}:0`));
   await reaches(batch, 'done');
   await later.cancel();
   assert.equal(await later.state(), 'gone');

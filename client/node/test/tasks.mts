@@ -1,5 +1,5 @@
 // The compiler checks the arguments and results of tasks.
-import { App, Capture, capture, Client, EnqueueOptions, TaskState } from 'disqo';
+import { App, Capture, capture, Client, EnqueueOptions, FailedTask, TaskState } from 'disqo';
 
 interface Receipt {
   order: number;
@@ -23,6 +23,9 @@ app.queue('mail', { rate: 50 });
 export const removed: Promise<string[]> = app.apply();
 export const states: Promise<TaskState>[] = [send.handle('id').state(), app.batchHandle('id').state()];
 export const order: number = capture(app).jobs(send)[0].args.order;
+
+const report = app.task('report', (_: object, { failedTasks }): Promise<FailedTask[]> => failedTasks());
+export const urgent = app.batch([], report.call({}), { priority: 0 });
 
 // Code for version 0.6 has its own stand-in for a Capture, and its own variables for options.
 export const standIn: Capture = { enqueued: () => [], run: async () => undefined, restore: () => undefined };

@@ -6,11 +6,12 @@ import { RunningJob } from '../running-job';
 import { NotReady } from '../verdicts';
 import { Worker, WorkerOptions } from '../worker';
 import { Backend, BrokerBackend } from './backend';
-import { advanceBatch } from './batch-run';
-import { appendPart, BATCH_TASK, KEEP_TIME, Part, partOf, readState, writeState } from './batch-state';
+import { receiveBatch } from './batch-delivery';
+import type { FailedTask } from './batch-failed';
+import { appendPart, BATCH_TASK, KEEP_TIME, Part, partOf, priorityOf, readState, writeState } from './batch-state';
 import { Declarations } from './declarations';
 import { BatchHandle } from './handles';
-import { isObject, resultToJson } from './json';
+import { isObject, isTexts, resultToJson } from './json';
 import { Counts, firstMissing, Middleware, readBody, taskOf, through, writeBody } from './message';
 import { BatchOptions, checkedLater, override, TaskOptions } from './options';
 import { tableName } from './outbox';
@@ -39,6 +40,8 @@ export interface TaskRun {
 /** A run as a worker passes it. It is apart from TaskRun for the same reason as WorkerJob. */
 export interface WorkerTaskRun extends TaskRun {
   readonly job: WorkerJob;
+  /** Asks the broker for the first 1,000 dead tasks of a batch, if this is its final task. Otherwise the list is empty. */
+  failedTasks(): Promise<FailedTask[]>;
 }
 
 interface Registered {
@@ -51,9 +54,9 @@ interface Registered {
 const BATCH_MAX = 10_000;
 const BATCH_TTL = 7 * 86_400; // seconds after its delay
 const BATCH_OPTIONS = { retry: 30, maxTries: 25 };
-const BATCH_CHECKS = { queue: word, delay: checkedLater, at: checkedLater, unique: checkedLater, uniqueFor: checkedLater };
+const BATCH_CHECKS = { queue: word, delay: checkedLater, at: checkedLater, unique: checkedLater, uniqueFor: checkedLater, priority: checkedLater };
 const USUAL_CONCURRENCY = 10;
-const argumentNames = must('an array of names of arguments', (value) => Array.isArray(value) && value.every((name) => typeof name === 'string'));
+const argumentNames = must('an array of names of arguments', isTexts);
 const aCall = must('what task.call returns', (value) => value instanceof Call);
 
 /** The tasks of an application, and their middleware. */
@@ -151,13 +154,14 @@ export class App {
     const target = override({ queue: then.target.queue, options: BATCH_OPTIONS }, options);
     const parts: Part[] = [];
     for (const [number, call] of calls.entries()) {
-      appendPart(parts, await this.send(call, (body) => partOf(call.target, number, body)));
+      appendPart(parts, await this.send(call, (body) => partOf(call.target, number, body, options.priority)));
     }
-    const last = await this.send(then, (body) => partOf(then.target, 0, body));
-    const state = { total: calls.length, done: 0, dead: 0, unknown: 0, changed: 0, then: last, parts, waiting: [] };
+    const last = await this.send(then, (body) => partOf(then.target, 0, body, options.priority));
+    const state = { total: calls.length, done: 0, dead: 0, unknown: 0, changed: 0, then: last, parts, waiting: [], failed: [] };
     const keep = Math.max(KEEP_TIME, await this.backend.queueKeep(target.queue) ?? 0);
     const delay = options.at ? Math.max(0, (options.at.getTime() - Date.now()) / 1000) : options.delay ?? 0;
-    return this.batchHandle(await this.backend.jobs.add(target.queue, writeState(state), { ...target.options, keep, ttl: delay + BATCH_TTL }));
+    const jobOptions = { ...target.options, keep, ttl: delay + BATCH_TTL, priority: priorityOf(target, [...parts, last]) };
+    return this.batchHandle(await this.backend.jobs.add(target.queue, writeState(state), jobOptions));
   }
 
   /** Returns the handle for the ID of a batch, without asking the broker. */
@@ -186,9 +190,9 @@ export class App {
 
   /** @internal The handler of all jobs. */
   async run(job: WorkerJob): Promise<void> {
-    const { message, counts } = this.read(job);
+    const { message, counts, failed } = this.read(job);
     if (message.task === BATCH_TASK) {
-      return advanceBatch(this.client, job, readState(message.args));
+      return receiveBatch(this.client, job, readState(message.args));
     }
     const task = this.registered.get(message.task);
     if (!task) {
@@ -215,6 +219,7 @@ export class App {
       headers: message.headers,
       counts,
       progress: (text) => job.progress(text),
+      failedTasks: () => this.backend.failedTasks(failed),
     };
     this.setResult(job, await through(this.running, message, () => task.run(args, run)));
   }

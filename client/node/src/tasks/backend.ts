@@ -1,8 +1,11 @@
 import type { Client } from '../client';
 import { DisqoError } from '../errors';
-import { Fields, numberOf } from '../fields';
+import { Fields, fieldsOf, numberOf } from '../fields';
+import { inPieces, Pipelines, replyOf } from '../pipeline';
 import { apply } from './apply';
-import { BATCH_TASK, countEnded, readState, State } from './batch-state';
+import { Count, RUNS_MAX, SHOWS_MAX } from './batch-count';
+import { FailedTask, failedTask } from './batch-failed';
+import { BATCH_TASK, readState, State } from './batch-state';
 import type { Declarations } from './declarations';
 import { Counts, countsOf, readBody } from './message';
 import type { Target } from './options';
@@ -22,12 +25,17 @@ export interface Backend {
   /** Returns undefined if the batch has ended. */
   batchProgress(id: string): Promise<Counts | undefined>;
   cancelBatch(id: string): Promise<boolean>;
+  failedTasks(ids: readonly string[]): Promise<FailedTask[]>;
 }
 
 const CANCEL_MAX = 1000; // tasks in one command
 
 export class BrokerBackend implements Backend {
-  constructor(readonly jobs: Client) {}
+  private readonly pipelines: Pipelines;
+
+  constructor(readonly jobs: Client) {
+    this.pipelines = new Pipelines(jobs.nodes);
+  }
 
   async queueKeep(queue: string): Promise<number | undefined> {
     const settings = await this.jobs.producer.settings.of(queue);
@@ -48,27 +56,51 @@ export class BrokerBackend implements Backend {
     if (!shown || hasEnded(state)) {
       return state;
     }
-    return readBatch(id, shown).changed === 0 ? state : 'running'; // between its deliveries, its job is postponed
+    const isParked = state === 'retrying' && numberOf(shown, 'tries') === 0; // its worker may not have saved a state yet
+    return readBatch(id, shown).changed !== 0 || isParked ? 'running' : state;
   }
 
   async batchProgress(id: string): Promise<Counts | undefined> {
     const state = await this.saved(id);
-    if (state) {
-      await countEnded(this.jobs, state);
+    if (!state) {
+      return undefined;
     }
-    return countsOf(state);
+    const { unknown } = state;
+    await new Count(this.pipelines, state).run(RUNS_MAX, 0);
+    const mayBeCleanedUp = state.unknown > unknown; // a batch that ends deletes its tasks
+    return mayBeCleanedUp && !await this.saved(id) ? undefined : countsOf(state);
   }
 
   async cancelBatch(id: string): Promise<boolean> {
-    const state = await this.saved(id);
-    if (!state) {
+    const before = await this.cancellable(id);
+    if (!before) {
       return false;
     }
     const cancelled = await this.jobs.cancel(id); // first, so that it does not take the cancelled tasks for its end
-    for (let first = 0; first < state.waiting.length; first += CANCEL_MAX) {
-      await this.jobs.execute('DELJOB', ...state.waiting.slice(first, first + CANCEL_MAX), 'UNFINISHED', 'CLUSTER');
+    const after = await this.cancellable(id); // its worker may have added tasks meanwhile
+    if (!cancelled && !after) { // it has ended meanwhile, and its dead tasks must stay
+      return false;
+    }
+    for (const ids of inPieces([...new Set([...before, ...after ?? []])], CANCEL_MAX)) {
+      await this.jobs.execute('DELJOB', ...ids, 'UNFINISHED', 'CLUSTER');
     }
     return cancelled;
+  }
+
+  async failedTasks(ids: readonly string[]): Promise<FailedTask[]> {
+    const tasks: FailedTask[] = [];
+    for (const some of inPieces(ids, SHOWS_MAX)) {
+      const answers = await this.pipelines.send(some.map((id) => ['SHOW', id, 'FULL', 'CLUSTER']));
+      tasks.push(...answers.map((answer, i) => failedTaskOf(some[i], fieldsOf(replyOf(answer)))));
+    }
+    return tasks;
+  }
+
+  /** Returns the waiting tasks of a batch that is unfinished, or deleted by a cancellation that may have failed half-way. */
+  private async cancellable(id: string): Promise<string[] | undefined> {
+    const shown = await this.jobs.show(id);
+    const isOver = !shown || (shown.state === 'finished' && shown.outcome !== 'deleted');
+    return isOver ? undefined : readBatch(id, shown).waiting;
   }
 
   /** Returns what a batch has last saved, or undefined if it has ended. */
@@ -76,6 +108,14 @@ export class BrokerBackend implements Backend {
     const shown = await this.jobs.show(id);
     return !shown || shown.state === 'finished' ? undefined : readBatch(id, shown);
   }
+}
+
+function failedTaskOf(id: string, { body, outcome, reason, unique }: Fields): FailedTask {
+  if (outcome === 'deleted') { // its KEEP would show what the user has deleted
+    return failedTask(id, {});
+  }
+  const number = /:(\d+)$/.exec(String(unique))?.[1];
+  return failedTask(id, { body: body as Buffer | undefined, number: number ? Number(number) : undefined, reason: reason ? String(reason) : undefined });
 }
 
 function readBatch(id: string, shown: Fields): State {

@@ -1,16 +1,18 @@
 // The state of a batch, which is the arguments of its job. Other languages read and write it too.
 
 import type { AddOptions } from '../add-options';
-import type { Client } from '../client';
 import { NotReady } from '../verdicts';
-import { isObject } from './json';
+import { isObject, isTexts } from './json';
 import { Counts, countsOf, writeBody } from './message';
 import type { Target } from './options';
 
 export const BATCH_TASK = 'disqo.batch';
-export const PART_MAX = 500; // tasks, which are added again if one of them is refused
+export const PART_MAX = 500; // tasks in a part, and in a step
+export const FAILED_MAX = 1000; // dead tasks whose IDs the final task gets
 export const KEEP_TIME = 86_400; // seconds for which the broker at least keeps a finished batch and each of its tasks
 const GROUP_MAX = 512; // bytes
+const USUAL_PRIORITY = 1024;
+const TASK_WEIGHT = 100; // bytes that a worker needs for the ID of a task
 
 /** Times are whole seconds. */
 interface PartOptions {
@@ -39,9 +41,12 @@ export interface State extends Counts {
   then: Part;
   parts: Part[];
   waiting: string[];
+  failed: string[];
+  error?: string;
 }
 
-export function partOf({ queue, options }: Target, first: number, body: string): Part {
+/** `priority` is that of the batch. */
+export function partOf({ queue, options }: Target, first: number, body: string, priority: number | undefined): Part {
   if (options.unique !== undefined) {
     throw new TypeError('a task in a batch cannot have a key: give the key to the batch');
   }
@@ -55,7 +60,7 @@ export function partOf({ queue, options }: Target, first: number, body: string):
     retry: whole(options.retry),
     ttl: whole(options.ttl),
     keep: whole(options.keep),
-    priority: options.priority,
+    priority: options.priority ?? priority,
     maxtries: options.maxTries,
     backoff: options.backoff && [Math.ceil(options.backoff[0]), Math.ceil(options.backoff[1])],
     group: options.group,
@@ -79,16 +84,28 @@ export function appendPart(parts: Part[], part: Part): void {
   }
 }
 
+/** Returns the priority of a batch's job, which must not wait behind its own tasks. An ORDERED queue refuses any, even the usual one. */
+export function priorityOf({ queue, options }: Target, parts: readonly Part[]): number | undefined {
+  const beside = parts.filter((part) => part.queue === queue).map((part) => part.options?.priority ?? USUAL_PRIORITY);
+  const priority = Math.min(options.priority ?? USUAL_PRIORITY, ...beside);
+  return options.priority === undefined && priority === USUAL_PRIORITY ? undefined : priority;
+}
+
+/** Returns about the bytes that a worker needs to follow the batch. */
+export function weightOf(state: State): number {
+  return state.parts.flatMap((part) => part.bodies).reduce((sum, body) => sum + Buffer.byteLength(body), TASK_WEIGHT * state.total);
+}
+
 export function remaining(state: State): number {
   return state.parts.reduce((sum, part) => sum + part.bodies.length, state.waiting.length);
 }
 
 export function writeState(state: State): string {
-  return writeBody({ task: BATCH_TASK, args: { ...state }, headers: {} });
+  return writeBody({ task: BATCH_TASK, args: { ...state, failed: state.failed.length > 0 ? state.failed : undefined }, headers: {} });
 }
 
 function isPart(value: unknown): value is Part {
-  return isObject(value) && typeof value.queue === 'string' && Array.isArray(value.bodies) && Number.isInteger(value.first);
+  return isObject(value) && typeof value.queue === 'string' && isTexts(value.bodies) && Number.isInteger(value.first);
 }
 
 /** Throws NotReady for a state in which tasks are missing, because its counts would be wrong. */
@@ -97,25 +114,13 @@ export function readState(args: Record<string, unknown>): State {
   const { then } = args;
   const parts = args.parts ?? [];
   const waiting = args.waiting ?? [];
-  if (counts && isPart(then) && then.bodies.length === 1 && Array.isArray(parts) && parts.every(isPart) && Array.isArray(waiting)) {
-    const state = { ...counts, changed: Number(args.changed ?? 0), then, parts, waiting };
+  if (counts && isPart(then) && then.bodies.length === 1 && Array.isArray(parts) && parts.every(isPart) && isTexts(waiting)) {
+    const failed = isTexts(args.failed) ? args.failed : [];
+    const error = typeof args.error === 'string' && args.error !== '' ? args.error : undefined;
+    const state = { ...counts, changed: Number(args.changed ?? 0), then, parts, waiting, failed, error };
     if (state.done + state.dead + state.unknown + remaining(state) === state.total) {
       return state;
     }
   }
   throw new NotReady('cannot read the batch: its state is incomplete');
-}
-
-/** Moves the tasks that have ended from `waiting` to the counts. Those that they have overtaken go to the end, where they hide no others. */
-export async function countEnded(client: Client, state: State): Promise<void> {
-  const outcomes = await client.outcomes(state.waiting);
-  let passed = 0;
-  state.waiting.forEach((id, index) => {
-    const status = outcomes.get(id);
-    if (status) {
-      state[status === 'gone' ? 'unknown' : status]++;
-      passed = index + 1;
-    }
-  });
-  state.waiting = [...state.waiting.slice(passed), ...state.waiting.slice(0, passed).filter((id) => !outcomes.has(id))];
 }

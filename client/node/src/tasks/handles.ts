@@ -81,7 +81,7 @@ export class BatchHandle {
     return counts;
   }
 
-  /** Returns the counts so far. They leave out the tasks that have ended behind many unfinished ones. */
+  /** Returns the counts so far. Among more than 500 unfinished tasks, one that has just ended may be missing. */
   async progress(): Promise<Counts> {
     return await this.backend.batchProgress(this.id) ?? this.result();
   }

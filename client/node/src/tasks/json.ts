@@ -13,6 +13,10 @@ export function isObject(value: unknown): value is Record<string, unknown> {
   return Object.prototype.toString.call(value) === '[object Object]';
 }
 
+export function isTexts(value: unknown): value is string[] {
+  return Array.isArray(value) && value.every((item) => typeof item === 'string');
+}
+
 function travels(value: unknown): boolean {
   if (typeof value === 'number') {
     const looksExact = Number.isInteger(value) && Math.abs(value) < EXPONENT_FROM; // it would arrive as a bigint

@@ -3,9 +3,11 @@
 import type { AddOptions } from '../add-options';
 import type { Outcome } from '../client';
 import type { WorkerJob } from '../job';
+import { reasonOf } from '../text';
 import { Postpone, Retry } from '../verdicts';
 import type { Backend } from './backend';
-import { BATCH_TASK, optionsOf, Part, readState } from './batch-state';
+import { FailedTask, failedTask } from './batch-failed';
+import { BATCH_TASK, FAILED_MAX, optionsOf, Part, readState } from './batch-state';
 import type { Declarations } from './declarations';
 import { toJson } from './json';
 import { Counts, readBody, taskOf, withCounts } from './message';
@@ -25,6 +27,8 @@ export interface Entry {
   tries: number; // that have ended with a Retry
   due: number; // seconds on the clock of the backend
   key?: string;
+  number?: number; // in its batch
+  reason?: string; // of its death, as a worker would report it
   progress?: string;
   running?: boolean;
   delivered?: boolean;
@@ -90,6 +94,10 @@ export class MemoryBackend implements Backend {
     return this.cancel(entry);
   }
 
+  async failedTasks(ids: readonly string[]): Promise<FailedTask[]> {
+    return ids.map((id) => failedTask(id, this.entries.get(id) ?? {}));
+  }
+
   /** Returns the unfinished tasks, the oldest first. */
   tasks(): Entry[] {
     return this.unfinished().filter((entry) => !entry.batch);
@@ -135,7 +143,8 @@ export class MemoryBackend implements Backend {
     if (message.task === BATCH_TASK) {
       const state = readState(message.args);
       const tasks = state.parts.flatMap((part) => part.bodies.map((text) => this.add(part.queue, Buffer.from(text), optionsOf(part))));
-      tasks.forEach((task) => {
+      tasks.forEach((task, number) => {
+        task.number = number;
         task.due += entry.due - this.now;
       });
       entry.batch = { tasks, last: state.then };
@@ -169,7 +178,8 @@ export class MemoryBackend implements Backend {
     for (const entry of this.unfinished()) {
       if (entry.batch?.tasks.every((task) => task.outcome)) {
         const { last, tasks } = entry.batch;
-        this.add(last.queue, Buffer.from(withCounts(last.bodies[0], count(tasks))), optionsOf(last));
+        const failed = tasks.filter((task) => task.outcome?.status === 'dead').slice(0, FAILED_MAX).map((task) => task.id);
+        this.add(last.queue, Buffer.from(withCounts(last.bodies[0], count(tasks), failed)), optionsOf(last));
         entry.outcome = { status: 'done', result: Buffer.from(toJson(count(tasks))), reason: null };
       }
     }
@@ -191,6 +201,7 @@ export class MemoryBackend implements Backend {
         entry.tries++;
       } else if (!entry.outcome) {
         entry.outcome = { status: 'dead', result: null, reason: String(error) };
+        entry.reason = reasonOf(error);
         throw error;
       }
     } finally {

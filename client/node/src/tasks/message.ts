@@ -2,7 +2,7 @@
 
 import { printable } from '../log';
 import { NotReady } from '../verdicts';
-import { fromJson, isObject, toJson } from './json';
+import { fromJson, isObject, isTexts, toJson } from './json';
 
 /** What middleware sees of a task. */
 export interface Message {
@@ -53,7 +53,7 @@ export function writeBody({ task, args, headers }: Message): string {
 }
 
 /** @internal Throws NotReady if the body is no task. */
-export function readBody(body: Buffer): { message: Message; counts?: Counts } {
+export function readBody(body: Buffer): { message: Message; counts?: Counts; failed: string[] } {
   let fields: unknown;
   try {
     fields = fromJson(body);
@@ -69,7 +69,8 @@ export function readBody(body: Buffer): { message: Message; counts?: Counts } {
   }
   const given = isObject(fields.headers) ? Object.entries(fields.headers) : [];
   const headers = Object.fromEntries(given.filter((entry): entry is [string, string] => typeof entry[1] === 'string'));
-  return { message: { task: fields.task, args, headers }, counts: countsOf(fields.batch) };
+  const counts = countsOf(fields.batch);
+  return { message: { task: fields.task, args, headers }, counts, failed: counts && isTexts(fields.failed) ? fields.failed : [] };
 }
 
 /** @internal Returns the task that a body names, even if the rest of it cannot be read. */
@@ -96,8 +97,9 @@ export function countsOf(value: unknown): Counts | undefined {
 }
 
 /** @internal Returns the body of a batch's final task. The rest of it stays as it is. */
-export function withCounts(body: string, counts: Counts): string {
-  return withField(body, 'batch', countsOf(counts));
+export function withCounts(body: string, counts: Counts, failed: readonly string[]): string {
+  const counted = withField(body, 'batch', countsOf(counts));
+  return failed.length > 0 ? withField(counted, 'failed', failed) : counted;
 }
 
 /** @internal Appends a field to a body. */

@@ -27,8 +27,8 @@ export interface PeriodicOptions extends EnqueueOptions {
   catchUp?: boolean;
 }
 
-/** The options of a batch's own job. Its default queue is that of the final task. */
-export type BatchOptions = Pick<EnqueueOptions, 'queue' | 'delay' | 'at' | 'unique' | 'uniqueFor'>;
+/** The options of a batch's own job. Its default queue is that of the final task. `priority` is also the default for all its tasks. */
+export type BatchOptions = Pick<EnqueueOptions, 'queue' | 'delay' | 'at' | 'unique' | 'uniqueFor' | 'priority'>;
 
 /** @internal Where and how a job is added. */
 export interface Target {
