@@ -1,13 +1,15 @@
 import { act, ask, changedMessage, get, idsBody, incomplete, jobPath, mayAct, poll } from './api.js'
+import { batchTasks, drawBatchLink } from './batch.js'
+import { isParked } from './batchstate.js'
 import { appliesTo, cancel, isOpenBatch, remove } from './bulk.js'
 import { badge, button, fill, h, keyed, refill, say, text } from './dom.js'
-import { crashBadge, lastFailure, stateName, stateOf } from './failure.js'
+import { crashBadge, lastFailure } from './failure.js'
 import { count, queueKey, searchLink, shortNode, span, time } from './format.js'
 import { jobProgress, ofBatch, ofWorker } from './jobprogress.js'
-import { scoreText, stateBadge, workerName } from './jobrow.js'
+import { scoreText, stateBadge, stateWord, workerName } from './jobrow.js'
 import { live, nodeName, now } from './live.js'
-import { taskLink } from './summary.js'
 import { callOf } from './task.js'
+import { taskCard } from './taskcard.js'
 import { drawTimeline } from './timeline.js'
 import { viewer } from './viewer.js'
 
@@ -48,9 +50,8 @@ function copyOf(job, id) {
 function drawTask(el, job) {
   el.hidden = !job.task
   if (el.hidden) return
-  const { framework, args = [] } = callOf(job) ?? {}
-  fill(el, h('h2', null, 'Task ', h('span', { class: 'muted' }, framework)), h('div', { class: 'card call' }, taskLink(job.task),
-    args.length > 0 && h('dl', null, args.map(([name, value], i) => [h('dt', null, name || String(i + 1)), h('dd', null, h('code', null, value))]))))
+  const { framework, args } = callOf(job) ?? {}
+  fill(el, h('h2', null, 'Task ', h('span', { class: 'muted' }, framework)), taskCard(job.task, args))
 }
 
 // buttonsOf returns what can be done with a job. reload is called after a change.
@@ -65,7 +66,7 @@ function buttonsOf(job, reload) {
   const batches = isOpenBatch(job) ? 1 : 0
   const forJobs = [
     job.state === 'dead' && button('Retry', () => change(`${path}:kick?cluster=true`, 'Queued again.'), 'primary'),
-    job.state === 'delayed' && button('Run now', () => change('/v1/jobs:run', 'Queued.', idsBody([job.id])), 'primary'),
+    job.state === 'delayed' && !isParked(job) && button('Run now', () => change('/v1/jobs:run', 'Queued.', idsBody([job.id])), 'primary'),
     job.state === 'active' && hasCopy && button('Nack', () => change(`${path}:nack`, 'Given back.')),
     waits && button('Promote…', async () => {
       const answer = await ask('Another priority', 'The lower, the sooner it is delivered.', 'Promote', { fields: [{ name: 'priority', label: 'Priority', type: 'number', min: 0, value: String(job.priority) }] })
@@ -98,31 +99,37 @@ export function job([id], leaving) {
   const copies = h('ul', { class: 'copies' })
   const task = h('section', { id: 'task' })
   const progress = jobProgress((j) => (j.batch ? ofBatch(j) : ofWorker(j)))
-  const running = h('section', { id: 'progress' }, h('h2', null, 'Progress'), h('div', { class: 'card' }, progress.el))
+  const progressTitle = h('h2')
+  const running = h('section', { id: 'progress' }, progressTitle, h('div', { class: 'card' }, progress.el))
   const failure = lastFailure()
   const [body, result] = [viewer('Body'), viewer('Result')]
+  const batch = batchTasks(leaving)
+  const batchLink = h('p', { id: 'batch-link', class: 'muted', hidden: true })
+  const raw = h('details', { id: 'raw', on: { toggle: () => drawRaw(known) } })
+  const content = h('div')
   const problem = h('p', { class: 'empty', role: 'status' }, 'Loading…')
   const all = h('div', { class: 'columns', hidden: true },
-    h('div', null, running, failure.el, task, result.el, body.el),
+    content,
     h('div', null, h('section', null, h('h2', null, 'Timeline'), line), h('section', null, h('h2', null, 'Fields'), facts), h('section', null, h('h2', null, 'Copies'), copies)))
   let gone = false // no node knows the job
-  let known = null // the last answer
+  let known = null // the last answer, with the last body that was read
 
   const load = poll(900, async () => {
     try {
-      accept(await get(`${jobPath(id)}?cluster=true${known ? '&body=false' : ''}`, leaving))
+      const withBody = !known || batch.wantsBody(known)
+      accept(await get(`${jobPath(id)}?cluster=true${withBody ? '' : '&body=false'}`, leaving))
     } catch (error) {
       fail(error)
     }
   })
 
-  // accept shows an answer. Only the first one has the body.
+  // accept shows an answer. The first one has the body, and so do some later ones of a batch.
   function accept(answer) {
-    if (!known) {
-      body.update(answer.body, answer.encoding)
-      drawTask(task, answer)
+    if (answer.body !== undefined) {
+      batch.read(answer)
+      if (!answer.batch) drawTask(task, answer)
     }
-    known = { ...answer, readAt: now() }
+    known = { body: known?.body, encoding: known?.encoding, ...answer, readAt: now() }
     problem.className = 'problem warn'
     say(problem, incomplete(answer.incomplete))
     show(known)
@@ -140,26 +147,47 @@ export function job([id], leaving) {
     else fill(problem, 'No node knows this job. It is done, was deleted or has expired; only jobs with KEEP stay after that. ', h('a', { href: searchLink({ text: id }) }, 'Search for the ID in other jobs'))
   }
 
+  // drawRaw shows the result and the body. Those of a batch are formatted only while they are open, because its body is large and changes.
+  function drawRaw(j) {
+    if (j.batch && !raw.open) return
+    result.update(j.result, j.resultEncoding)
+    body.update(j.body, j.encoding)
+  }
+
+  // arrange returns the sections for a batch or for another job.
+  function arrange(isBatch) {
+    all.classList.toggle('batch', isBatch)
+    text(progressTitle, isBatch ? 'Progress of the batch' : 'Progress')
+    if (!isBatch) return [running, failure.el, task, result.el, body.el]
+    fill(raw, h('summary', null, 'Raw JSON'), result.el, body.el)
+    return [running, failure.el, batch.el, raw]
+  }
+
   function show(j) {
+    const parked = isParked(j)
     all.hidden = false
+    refill(content, Boolean(j.batch), () => arrange(Boolean(j.batch)))
+    drawBatchLink(batchLink, j)
     actions.hidden = !mayAct()
-    refill(state, `${stateOf(j)} ${j.crashes}`, () => [stateBadge(j), crashBadge(j)])
+    refill(state, `${stateWord(j)} ${j.crashes}`, () => [stateBadge(j), crashBadge(j)])
     progress.update(j)
     running.hidden = progress.el.hidden
     failure.update(j)
-    refill(actions, `${j.state} ${j.priority} ${j.crashed} ${Boolean(j.reason)}`, () => buttonsOf(j, () => load(true)))
-    result.update(j.result, j.resultEncoding)
+    refill(actions, `${j.state} ${parked} ${j.priority} ${j.crashed} ${Boolean(j.reason)}`, () => buttonsOf(j, () => load(true)))
+    if (j.batch) batch.update()
+    drawRaw(j)
     drawTimeline(line, j)
-    drawFacts(facts, { ...j, state: stateName(stateOf(j)) })
+    drawFacts(facts, { ...j, state: stateWord(j), backingOff: parked ? null : j.backingOff })
     const holders = (j.nodesDelivered ?? []).map((n) => copyOf(j, n))
     refill(copies, holders.map((li) => li.textContent).join(), () => holders)
   }
 
   return {
-    el: h('div', null, h('div', { class: 'head' }, h('h1', { class: 'mono' }, id, ' ', state), actions), problem, all),
+    el: h('div', null, h('div', { class: 'head' }, h('h1', { class: 'mono' }, id, ' ', state), actions), batchLink, problem, all),
     title: id,
     update() {
-      if (known?.state === 'finished' && now() - known.readAt < finishedEvery) show(known)
+      const isFresh = known?.state === 'finished' && now() - known.readAt < finishedEvery
+      if (isFresh && !batch.wantsBody(known)) show(known)
       else if (!gone) load()
     },
   }

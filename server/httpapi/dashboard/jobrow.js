@@ -1,5 +1,6 @@
 // This file shows a job as a row of a table.
 
+import { isParked } from './batchstate.js'
 import { attr, badge, h, refill, row, text, visible } from './dom.js'
 import { crashBadge, lastError, stateName, stateOf } from './failure.js'
 import { jobLink, queueKey, shortJob, span } from './format.js'
@@ -7,10 +8,13 @@ import { jobProgress, ofWorker } from './jobprogress.js'
 import { now } from './live.js'
 import { excerpt, indexOfText, showSummary } from './summary.js'
 
+// stateWord returns the state of a job as users see it.
+export const stateWord = (job) => (isParked(job) ? 'waiting' : stateName(stateOf(job)))
+
 // stateBadge returns the badge with the state of a job. That of a finished job is its outcome.
 export function stateBadge(job) {
-  const word = job.state === 'finished' ? job.outcome : stateName(stateOf(job))
-  return badge(word, { dead: 'bad', failed: 'bad', done: 'good', leased: 'busy', retrying: 'warn', expired: 'warn' }[word])
+  const word = job.state === 'finished' ? job.outcome : stateWord(job)
+  return badge(word, { dead: 'bad', failed: 'bad', done: 'good', leased: 'busy', waiting: 'busy', retrying: 'warn', expired: 'warn' }[word])
 }
 
 // workerName returns who has a job.
@@ -30,20 +34,24 @@ const resultText = (j) => j.result && `${j.resultEncoding === 'base64' ? 'base64
 
 const failedOn = (j) => j.failedBy && `on ${j.failedBy}`
 const failure = (j) => [lastError(j), failedOn(j)]
+const earlierError = (j) => lastError(j) && `after: ${lastError(j)}`
 
 // details says, by state, what a user wants to know about a job: [a text, a remark].
 const details = {
   queued: (j) => (j.score ? [`score ${scoreText(j.score)}`] : failure(j)),
   retrying: failure,
   dead: failure,
-  scheduled: (j) => [`queued in ${span(dueAt(j) - now())}`, lastError(j) && `after: ${lastError(j)}`],
-  active: (j) => [j.worker && `${workerName(j.worker)} for ${span(now() - j.worker.since)}`, lastError(j) && `after: ${lastError(j)}`],
+  scheduled: (j) => [`queued in ${span(dueAt(j) - now())}`, earlierError(j)],
+  active: (j) => [j.worker && `${workerName(j.worker)} for ${span(now() - j.worker.since)}`, earlierError(j)],
   finished: (j) => (j.outcome === 'failed' ? failure(j) : [resultText(j)]),
+  parked: (j) => ['waits for its tasks', earlierError(j)],
+  gone: () => ['No node knows it any more'],
+  unreadable: (j) => [j.problem],
 }
 
 // detailsOf returns the details of a job. If a wanted text is elsewhere, such as in the trace, its line becomes the remark.
 function detailsOf(job, wanted) {
-  const shown = details[stateOf(job)]?.(job) ?? []
+  const shown = details[isParked(job) ? 'parked' : stateOf(job)]?.(job) ?? []
   const has = (s) => Boolean(s) && indexOfText(s, wanted) >= 0
   const found = !shown.some(has) && [job.unique && `key ${job.unique}`, ...(job.lastError ?? job.reason)?.split('\n') ?? [], job.failedBy, job.group && `group ${job.group}`, job.result].find(has)
   return [shown[0] || '–', found ? found.trim() : shown[1] || '']
@@ -68,6 +76,7 @@ const columnsByState = {
   delayed: [id, body, tries, age, column('due', 'Due', { num: true }), detail('Details')],
   dead: [id, body, tries, column('died', 'Died', { num: true }), detail('Reason')],
   finished: [id, body, column('state', 'Outcome'), column('ended', 'Ended', { num: true }), detail('Result or reason')],
+  tasks: [id, column('body', 'Task', { class: 'body' }), column('state', 'State'), detail('Details')],
   any: [id, body, column('queue', 'Queue', { class: 'name' }), column('state', 'State'), age, detail('Details')],
 }
 
@@ -94,7 +103,7 @@ const cellTexts = {
   tries: (j) => (j.maxTries > 0 ? `${j.tries} of ${j.maxTries}` : Math.max(j.tries, j.nacks)), // a plain job counts only its NACKs
   age: (j) => span(now() - j.ctime / 1e6),
   failed: (j) => ago(j.failedAt),
-  due: (j) => `in ${span(dueAt(j) - now())}`,
+  due: (j) => (isParked(j) ? '–' : `in ${span(dueAt(j) - now())}`),
   died: (j) => ago(j.diedAt),
   ended: (j) => ago(j.endedAt),
 }
@@ -103,7 +112,7 @@ export function updateJobRow(r, job, wanted) {
   for (const [name, format] of Object.entries(cellTexts)) {
     if (r.cells[name]) text(r.cells[name], format(job))
   }
-  if (r.cells.state) refill(r.cells.state, stateOf(job), () => stateBadge(job))
+  if (r.cells.state) refill(r.cells.state, stateWord(job), () => stateBadge(job))
   if (job.batch) r.batch?.update(job)
   if (!r.detail) return
   const [detail, remark] = detailsOf(job, wanted)

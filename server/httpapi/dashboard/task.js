@@ -1,6 +1,6 @@
 // This file reads the arguments of tasks: Disqo's own, and those of Celery, Active Job and Laravel. The node tells their names.
 
-import { bytesOf } from './format.js'
+import { bytesOf, plural } from './format.js'
 import { Fields, Literal, field, oneLine, parse } from './json.js'
 import { unserialize } from './php.js'
 
@@ -74,20 +74,26 @@ function laravel(message) {
   return { ...task, args: phpValue(object).entries.filter(([key, v]) => !(laravelProperties.has(key) && isUnset(v))) }
 }
 
-const ownFields = new Set(['task', 'args', 'headers', 'batch'])
+const ownFields = new Set(['task', 'args', 'headers', 'batch', 'failed'])
 
-// disqo reads a task of Disqo's packages. The final task of a batch also gets the counts. A body with other fields and without
-// arguments may only look like a task, so it is better shown as it is.
+// fromBatch returns what a batch has appended to the body of its final task. The IDs of the dead tasks are too many to show.
+function fromBatch(message) {
+  const failed = field(message, 'failed')
+  const shortFailed = Array.isArray(failed) ? new Literal(plural(failed.length, 'ID')) : failed
+  return [['batch', field(message, 'batch')], ['failed', shortFailed]].filter(([, value]) => value !== undefined)
+}
+
+// disqo reads a task of Disqo's packages. A body with other fields and without arguments may only look like a task, so it is better
+// shown as it is.
 function disqo(message) {
   const args = field(message, 'args')
   if (args === undefined && named(message).some(([key]) => !ownFields.has(key))) return null
-  return { framework: 'Disqo', args: [...named(args), ...named(message).filter(([key]) => key === 'batch')] }
+  return { framework: 'Disqo', args: [...named(args), ...fromBatch(message)] }
 }
 
 // callOf returns {framework, args} for the job of a task, or null if it is none or its body cannot be read. An argument is
-// [name, text]; its name is '' if it has none. Those of a batch are left out, because they hold all its tasks.
+// [name, text]; its name is '' if it has none.
 export function callOf(job) {
-  if (job.batch) return { framework: 'Disqo', args: [] }
   const message = job.task && !job.truncated && job.encoding === 'text' && attempt(() => parse(job.body))
   const call = message && [celery, activeJob, laravel, disqo].map((read) => read(message)).find(Boolean)
   return call ? { ...call, args: call.args.map(([name, value]) => [name, oneLine(value)]) } : null

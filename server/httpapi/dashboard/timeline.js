@@ -1,3 +1,4 @@
+import { isParked } from './batchstate.js'
 import { attr, h, keyed, text } from './dom.js'
 import { errorOf } from './failure.js'
 import { count, span, time } from './format.js'
@@ -24,6 +25,7 @@ const isLastTry = (job) => job.maxTries > 0 && job.tries + 1 >= job.maxTries
 const present = {
   queued: () => [[null, 'now in its queue']],
   delayed: (job) => [[dueAt(job), `queued, after its ${job.backingOff ? 'back-off' : 'delay'}`]],
+  parked: (job) => [[null, 'now waiting for its tasks'], [dueAt(job), 'queued again, unless a worker follows it']],
   active: (job) => [
     job.worker ? [job.worker.since, `delivered to ${workerName(job.worker)}`] : [null, 'delivered'],
     job.nextRequeueWithin > 0 && [dueAt(job), `${isLastTry(job) ? 'dead' : 'queued again'}, unless acknowledged`],
@@ -47,12 +49,13 @@ function lastEvent(job) {
 function eventsOf(job) {
   const made = job.ctime / 1e6
   const due = made + job.delay * 1000
-  const waited = job.delay > 0 && job.state !== 'delayed' && due < (job.endedAt || job.diedAt || now())
+  const state = isParked(job) ? 'parked' : job.state
+  const waited = job.delay > 0 && state !== 'delayed' && due < (job.endedAt || job.diedAt || now())
   return [
     [made, 'added'],
     waited && [due, 'delay ended'],
     failures(job) && [job.failedAt || null, failures(job)],
-    ...present[job.state]?.(job) ?? [],
+    ...present[state]?.(job) ?? [],
     lastEvent(job),
   ].filter(Boolean)
 }

@@ -32,6 +32,7 @@ export function viewer(title) {
   const radios = {}
   let shown = null
   let data = null
+  let best = null // the form that suits the content
   const show = (name) => text(out, forms[name].format(data))
   const choice = h('fieldset', { class: 'choice' }, h('legend', { class: 'hidden' }, `Show the ${id} as`), Object.entries(forms).map(([name, { label }]) => {
     radios[name] = h('input', { type: 'radio', name: `${id}-form`, value: name, id: `${id}-${name}`, on: { change: () => show(name) } })
@@ -46,11 +47,12 @@ export function viewer(title) {
       if (el.hidden || content === shown) return
       shown = content
       data = bytesOf(content, encoding)
-      const best = encoding === 'base64' ? 'hex' : isJSON(content) ? 'json' : 'text'
+      const before = best
+      best = encoding === 'base64' ? 'hex' : isJSON(content) ? 'json' : 'text'
       radios.json.disabled = best !== 'json'
-      radios[best].checked = true
+      if (best !== before) radios[best].checked = true // otherwise the user's choice stays
       text(size, bytes(data.length))
-      show(best)
+      show(choice.querySelector(':checked').value)
     },
   }
 }
