@@ -23,13 +23,15 @@ type defaultsCache struct {
 }
 
 type queueDefaults struct {
-	ttl, keep int64     // in seconds
+	ttl, keep int64 // in seconds
+	ordered   bool
 	until     time.Time // when QGET is repeated
 	asking    bool      // that has begun
 }
 
 func init() {
 	link.QueueKeep = func(ctx context.Context, c any, queue string) int64 { return c.(*Client).defaultsOf(ctx, queue).keep }
+	link.QueueIsOrdered = func(ctx context.Context, c any, queue string) bool { return c.(*Client).defaultsOf(ctx, queue).ordered }
 	link.ForgetSettings = func(c any) { c.(*Client).defaults.forget() }
 }
 
@@ -75,6 +77,7 @@ func (c *Client) askDefaults(ctx context.Context, queue string, d queueDefaults,
 	if list, ok := reply.([]any); ok {
 		settings := parseFields(list).numbers
 		d.keep = settings["keep"]
+		d.ordered = settings["ordered"] == 1
 		if seconds, ok := settings["ttl"]; ok {
 			d.ttl = seconds
 		}

@@ -17,6 +17,7 @@ type execution struct {
 	id, queue string
 	task      atomic.Pointer[taskName] // nil: the job has not started
 	lastTry   atomic.Pointer[bool]     // nil: the broker has not said it
+	then      atomic.Pointer[func()]   // is called after the report; nil: nothing is
 	leaving   sync.Once                // the client's isolation
 
 	// These are set under activity.mu when the job starts.

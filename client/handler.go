@@ -127,6 +127,9 @@ func (h *handler) do(ctx context.Context, j *Job) {
 			h.conclude(ctx, j, err, finished, took)
 		}
 		j.execution.leaveIsolation()
+		if then := j.execution.then.Load(); then != nil {
+			(*then)()
+		}
 		h.callDone(j, took, err)
 	}()
 	handling := &handlerContext{Context: j.lease.ctx}
@@ -152,7 +155,7 @@ func (h *handler) crash(j *Job, p any) error {
 func (h *handler) conclude(ctx context.Context, j *Job, err error, finished bool, took time.Duration) {
 	r := h.prepareReport(j, err, finished)
 	h.count(j, r.outcome, took)
-	r.fetches = h.isReady(ctx) && !h.mayCallOnDead(r)
+	r.fetches = h.isReady(ctx) && !h.mayCallOnDead(r) && j.execution.then.Load() == nil
 	h.report(r)
 	h.next = r.next
 }

@@ -8,6 +8,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/disqo/disqo/client/internal/link"
 	"github.com/disqo/disqo/client/internal/pace"
 )
 
@@ -19,6 +20,7 @@ type run struct {
 	supply   *supply
 	backlog  backlog
 	warnShow sync.Once
+	linked   link.Worker
 
 	handling context.Context // of the jobs; it ends when StopTime is over
 	cut      context.CancelCauseFunc
@@ -51,6 +53,7 @@ func (w *Worker) run(ctx context.Context, stop context.CancelCauseFunc, hurry <-
 	lasting, end := context.WithCancelCause(context.WithoutCancel(ctx))
 	defer end(ErrStopped)
 	r := newRun(lasting, w)
+	r.linked = link.Worker{Client: w.Client, Log: w.log, Spawn: r.spawn, Stopping: ctx, Lasting: lasting}
 	r.activity.addHandlers(r.handlers)
 	defer r.activity.addHandlers(-r.handlers)
 	for range r.handlers {

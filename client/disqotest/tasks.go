@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/disqo/disqo/client"
+	"github.com/disqo/disqo/client/internal/link"
 	"github.com/disqo/disqo/client/task"
 )
 
@@ -30,7 +31,7 @@ func (b *Broker) RunTasks(ctx context.Context, app *task.App) error {
 	stopped := make(chan struct{})
 	go func() {
 		defer close(stopped)
-		stop(r.worker.Run(ctx))
+		stop(r.worker.Run(context.WithValue(ctx, link.TestRunKey{}, (func(error))(stop))))
 	}()
 	stop(cmp.Or(r.drain(ctx), errDrained))
 	r.wakeWorker(stopped)

@@ -80,7 +80,7 @@ func (a *App) run(ctx context.Context, j *client.Job) error {
 	t, known := a.tasks[m.Task]
 	taskname.Set(j, m.Task, known || m.Task == batchTask)
 	if m.Task == batchTask {
-		return a.advanceBatch(ctx, j, m.Args)
+		return a.takeBatch(ctx, j, m.Args)
 	}
 	if !known {
 		return client.NotReady(fmt.Errorf("task %q is not registered with this worker", m.Task))
@@ -88,7 +88,7 @@ func (a *App) run(ctx context.Context, j *client.Job) error {
 	if t.timeLimit > 0 {
 		j.LimitTime(t.timeLimit)
 	}
-	ctx = context.WithValue(ctx, runKey{}, &Run{Job: j, Counts: counts})
+	ctx = context.WithValue(ctx, runKey{}, &Run{Job: j, Counts: counts, app: a})
 	return through(ctx, a.OnRun, m, func(ctx context.Context) error { return t.run(ctx, m.Args) })
 }
 
@@ -96,6 +96,8 @@ func (a *App) run(ctx context.Context, j *client.Job) error {
 type Run struct {
 	*client.Job         // has the ID and the tries, and takes the progress
 	Counts      *Counts // of the batch, if this is its final task; otherwise nil
+
+	app *App // nil: a test has made the run
 }
 
 type runKey struct{}

@@ -5,10 +5,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"reflect"
 	"time"
 
-	"github.com/disqo/disqo/client"
 	"github.com/disqo/disqo/client/internal/link"
 )
 
@@ -17,7 +15,8 @@ const MaxBatch = 10_000
 
 const (
 	batchTask = reservedPrefix + "batch"
-	partMax   = 500 // tasks, which are added again if one of them is refused
+
+	usualPriority = 1024 // the broker's default
 
 	// The options of a batch's own job.
 	batchRetry = 30 * time.Second
@@ -34,27 +33,10 @@ type Counts struct {
 	Unknown int `json:"unknown"` // cancelled or expired, or the outcome was lost
 }
 
-// batchState is the arguments of a batch's job. Other languages read and write it too.
-type batchState struct {
-	Counts
-	Changed int64    `json:"changed"` // in seconds since 1970
-	Then    part     `json:"then"`
-	Parts   []part   `json:"parts"`   // not yet added
-	Waiting []string `json:"waiting"` // IDs that are not yet counted
-}
-
-// part has consecutive tasks with the same queue and options.
-type part struct {
-	Queue   string     `json:"queue"`
-	Options jobOptions `json:"options"`
-	First   int        `json:"first"` // the number of its first task in the batch
-	Bodies  []string   `json:"bodies"`
-}
-
 // Batch runs up to [MaxBatch] tasks, and then one more, which finds their [Counts] in [Current]. A task that fails is retried first.
 //
-// The batch is one job, which the workers of the final task's queue look after. The options of that job can be [Queue], [Delay], [At] and
-// [Unique]. The tasks themselves cannot have keys.
+// The batch is one job, which a worker of the final task's queue follows in the background. The options of that job can be [Queue], [Delay],
+// [At], [Priority] and [Unique]. Its priority is also that of the tasks that have none. The tasks themselves cannot have keys.
 func (a *App) Batch(ctx context.Context, tasks []Call, then Call, options ...Option) (*BatchHandle, error) {
 	if len(tasks) > MaxBatch {
 		return nil, fmt.Errorf("disqo: a batch takes at most %d tasks, not %d: let each task handle several items", MaxBatch, len(tasks))
@@ -77,6 +59,7 @@ func (a *App) Batch(ctx context.Context, tasks []Call, then Call, options ...Opt
 	if err != nil {
 		return nil, err
 	}
+	o.Priority = state.prioritize(o.Priority, o.queue)
 	o.Keep = max(seconds(batchKeep), link.QueueKeep(ctx, a.Client, o.queue))
 	body, err := state.body()
 	if err != nil {
@@ -125,22 +108,11 @@ func (o jobOptions) check() error {
 	return nil
 }
 
-func (s *batchState) appendPart(p part) {
-	if n := len(s.Parts); n > 0 {
-		last := &s.Parts[n-1]
-		if last.Queue == p.Queue && len(last.Bodies) < partMax && reflect.DeepEqual(last.Options, p.Options) {
-			last.Bodies = append(last.Bodies, p.Bodies...)
-			return
-		}
-	}
-	s.Parts = append(s.Parts, p)
-}
-
 func batchOptions(queue string, given []Option) (options, error) {
 	o, err := options{queue: queue}.with(given)
-	onlyTimes := o.jobOptions == jobOptions{Delay: o.Delay, At: o.At}
-	if !onlyTimes || o.replace || o.catchUp {
-		err = cmp.Or(err, errors.New("disqo: a batch takes only Queue, Delay, At and Unique: give other options to its tasks"))
+	allowed := jobOptions{Delay: o.Delay, At: o.At, Priority: o.Priority}
+	if o.jobOptions != allowed || o.replace || o.catchUp {
+		err = cmp.Or(err, errors.New("disqo: a batch takes only Queue, Delay, At, Priority and Unique: give other options to its tasks"))
 	}
 	o.Retry = seconds(batchRetry)
 	o.MaxTries = batchTries
@@ -148,35 +120,26 @@ func batchOptions(queue string, given []Option) (options, error) {
 	return o, err
 }
 
-func (s *batchState) body() ([]byte, error) {
-	m, err := newMessage(batchTask, s)
-	if err != nil {
-		return nil, err
+// prioritize gives the priority of a batch, which may be nil, to its tasks that have none. It returns the priority for the batch's job,
+// which must not wait behind its own tasks in that queue. That is nil if the default will do, because an ORDERED queue refuses any.
+func (s *batchState) prioritize(given *uint32, queue string) *uint32 {
+	own := given
+	apply := func(p *part) {
+		p.Options.Priority = cmp.Or(p.Options.Priority, given)
+		if p.Queue == queue && urgency(p.Options.Priority) < urgency(own) {
+			own = p.Options.Priority
+		}
 	}
-	return encode(m)
+	for i := range s.Parts {
+		apply(&s.Parts[i])
+	}
+	apply(&s.Then)
+	return own
 }
 
-// count moves the tasks that have ended from Waiting to the counts, and reports whether there were any. With an error, it counts those
-// that it has found.
-func (s *batchState) count(ctx context.Context, c *client.Client) (changed bool, err error) {
-	outcomes, err := c.Outcomes(ctx, s.Waiting)
-	var overtaken []string // they go to the end, where they do not hide the others
-	next := []string{}
-	for _, id := range s.Waiting {
-		switch outcomes[id] {
-		case "":
-			next = append(next, id)
-			continue
-		case client.Done:
-			s.Done++
-		case client.Dead:
-			s.Dead++
-		default:
-			s.Unknown++
-		}
-		overtaken = append(overtaken, next...)
-		next = next[:0]
+func urgency(priority *uint32) uint32 {
+	if priority == nil {
+		return usualPriority
 	}
-	s.Waiting = append(next, overtaken...)
-	return len(outcomes) > 0, err
+	return *priority
 }

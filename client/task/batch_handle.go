@@ -1,6 +1,7 @@
 package task
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -38,58 +39,103 @@ func (b *BatchHandle) Wait(ctx context.Context) (Counts, error) {
 	return counts, nil
 }
 
-// Progress returns the counts so far. They leave out the tasks that have ended behind many unfinished ones. The user needs +show and +waitjob.
+// Progress returns the counts so far. In a large batch, they may leave out tasks that have ended in the last minute. The user needs +show
+// and +waitjob.
 func (b *BatchHandle) Progress(ctx context.Context) (Counts, error) {
-	s, err := b.state(ctx)
+	saved, err := b.read(ctx)
 	if err != nil {
 		return Counts{}, err
 	}
-	if s == nil {
+	if saved.ended {
 		return b.Wait(ctx)
 	}
-	_, err = s.count(ctx, b.app.Client)
+	s := saved.state
+	unknown := s.Unknown
+	_, err = s.count(ctx, b.app.Client, probesMax, 0)
+	if s.Unknown > unknown { // the batch may have ended meanwhile, and deleted its tasks
+		again, failure := b.read(ctx)
+		if again.ended {
+			return b.Wait(ctx)
+		}
+		err = cmp.Or(err, failure)
+	}
 	return s.Counts, err
 }
 
 // Cancel cancels the batch and its unfinished tasks, and reports whether the batch was unfinished. The final task does not run then.
-// Tasks that a worker is adding at that moment may still run. The user needs +show and +deljob.
+// Up to 500 tasks that a worker is adding at that moment may still run. After an error, call it again. The user needs +show and +deljob.
 func (b *BatchHandle) Cancel(ctx context.Context) (cancelled bool, err error) {
-	s, err := b.state(ctx)
-	if s == nil {
+	before, err := b.read(ctx)
+	if before.state == nil {
 		return false, err
+	}
+	if before.ended {
+		return false, b.cancelTasks(ctx, before.state.Waiting)
 	}
 	cancelled, err = b.app.Client.Cancel(ctx, b.ID) // first, so that it does not take the cancelled tasks for its end
 	if err != nil && !errors.Is(err, client.ErrUnanswered) {
 		return false, err
 	}
-	for ids := range slices.Chunk(s.Waiting, cancelMax) {
-		words := []any{"DELJOB"}
-		for _, id := range ids {
-			words = append(words, id)
-		}
-		if _, failure := b.app.Client.Do(ctx, append(words, "UNFINISHED", "CLUSTER")...); failure != nil && err == nil {
-			err = fmt.Errorf("disqo: the batch is cancelled, but some of its tasks may still run: %w", failure)
-		}
+	ids := before.state.Waiting
+	after, unread := b.read(ctx) // a worker may have added tasks meanwhile
+	switch {
+	case unread != nil:
+		err = cmp.Or(err, tasksMayRun(unread))
+	case after.state != nil:
+		ids = append(ids, after.state.Waiting...)
+	case !cancelled && err == nil: // it has finished meanwhile, and its final task may need the dead tasks
+		return false, nil
 	}
-	return cancelled, err
+	slices.Sort(ids)
+	return cancelled, cmp.Or(err, b.cancelTasks(ctx, slices.Compact(ids)))
 }
 
-// state returns what the batch has last saved, or nil if it has ended.
-func (b *BatchHandle) state(ctx context.Context) (*batchState, error) {
+func (b *BatchHandle) cancelTasks(ctx context.Context, ids []string) (err error) {
+	for some := range slices.Chunk(ids, cancelMax) {
+		if _, failure := b.app.Client.Do(ctx, append(deletion(some), "UNFINISHED", "CLUSTER")...); failure != nil {
+			err = cmp.Or(err, tasksMayRun(failure))
+		}
+	}
+	return err
+}
+
+func tasksMayRun(err error) error {
+	return fmt.Errorf("disqo: the batch is cancelled, but some of its tasks may still run: %w", err)
+}
+
+// deletion returns a DELJOB without options.
+func deletion(ids []string) []any {
+	words := []any{"DELJOB"}
+	for _, id := range ids {
+		words = append(words, id)
+	}
+	return words
+}
+
+// savedBatch is what the broker shows of a batch.
+type savedBatch struct {
+	ended bool
+	state *batchState // nil if it has ended, unless it was cancelled and is still kept
+}
+
+func (b *BatchHandle) read(ctx context.Context) (savedBatch, error) {
 	shown, err := b.app.Client.Do(ctx, "SHOW", b.ID, "FULL", "CLUSTER")
 	if errors.Is(err, redis.Nil) {
-		return nil, nil
+		return savedBatch{ended: true}, nil
 	} else if err != nil {
-		return nil, err
+		return savedBatch{}, err
 	}
-	if state := field(shown, "state"); state == "finished" || state == "acked" {
-		return nil, nil
+	state := field(shown, "state")
+	saved := savedBatch{ended: state == "finished" || state == "acked"}
+	if saved.ended && field(shown, "outcome") != "deleted" {
+		return saved, nil
 	}
 	body, _ := field(shown, "body").(string)
 	var s batchState
-	m, _, err := parseMessage([]byte(body))
-	if err != nil || m.Task != batchTask || s.parse(m.Args) != nil {
-		return nil, fmt.Errorf("disqo: job %s is not a batch", b.ID)
+	if m, _, err := parseMessage([]byte(body)); err == nil && m.Task == batchTask && s.parse(m.Args) == nil {
+		saved.state = &s
+	} else if !saved.ended {
+		return saved, fmt.Errorf("disqo: job %s is not a batch", b.ID)
 	}
-	return &s, nil
+	return saved, nil
 }

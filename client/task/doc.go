@@ -9,5 +9,6 @@
 //	app.Worker().RunUntilSignal(ctx)
 //
 // It is a layer on package client, and follows docs/reference/tasks.md. To read the code, start with task.go for the way to the broker,
-// and with app.go for the way back. declare.go and apply.go have what an application sends at a deploy.
+// and with app.go for the way back. declare.go and apply.go have what an application sends at a deploy. A batch
+// begins in batch.go, reaches a worker in batch_delivery.go, and goes on in batch_follower.go and batch_round.go.
 package task

@@ -70,7 +70,7 @@ func endState(outcome any) State {
 	return StateGone
 }
 
-// isBatchUnderWay reports whether a job is a batch that has begun. It postpones itself between two looks at its tasks.
+// isBatchUnderWay reports whether a job is a batch that has begun. Its job is delayed while a worker follows it.
 func isBatchUnderWay(shown any) bool {
 	body, _ := field(shown, "body").(string)
 	var m struct {
@@ -78,4 +78,14 @@ func isBatchUnderWay(shown any) bool {
 		Args struct{ Changed int64 }
 	}
 	return json.Unmarshal([]byte(body), &m) == nil && m.Task == batchTask && m.Args.Changed != 0
+}
+
+// field returns a value from a reply that has names and values in turn, or nil.
+func field(reply any, name string) any {
+	for list, _ := reply.([]any); len(list) >= 2; list = list[2:] {
+		if list[0] == name {
+			return list[1]
+		}
+	}
+	return nil
 }

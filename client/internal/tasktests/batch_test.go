@@ -45,11 +45,6 @@ func (s *shop) batch(tasks []task.Call, options ...task.Option) *task.BatchHandl
 	return b
 }
 
-// deliver gives a batch to the handler once, as a worker does that is killed before it reports.
-func (s *shop) deliver(id, body string) error {
-	return s.Worker().Handle(s.t.Context(), &client.Job{ID: id, Body: []byte(body)})
-}
-
 func TestBatchCounts(t *testing.T) {
 	s := newShop(t)
 	got := s.recordCounts()
@@ -93,57 +88,14 @@ func TestEmptyBatch(t *testing.T) {
 	require.Equal(t, []task.Counts{{}}, *got)
 }
 
-func TestRepeatedDeliveriesOfABatch(t *testing.T) {
-	s := newShop(t)
-	got := s.recordCounts()
-	ran := s.record(resize)
-	b := s.batch(calls(20))
-	first := s.show(b.ID)["body"].(string)
-	for range 2 {
-		require.ErrorContains(t, s.deliver(b.ID, first), "postponed")
-	}
-	id, err := s.Client.Find(t.Context(), "images", b.ID+":19")
-	require.NoError(t, err)
-	require.Equal(t, int64(10), s.show(id)["max-tries"], "a failing task ends")
-	require.NoError(t, s.run())
-	require.ErrorContains(t, s.deliver(b.ID, first), "postponed") // from a node that has missed everything
-	require.NoError(t, s.run())
-	require.Len(t, *ran, 20)
-	require.Equal(t, []task.Counts{{Total: 20, Done: 20}}, *got)
-}
-
-func TestCancelledBatchDoesNotFinish(t *testing.T) {
-	s := newShop(t)
-	got := s.recordCounts()
-	b := s.batch(calls(3))
-	w := s.Worker()
-	handle := w.Handle
-	deliveries := 0
-	ended := make(chan struct{})
-	w.Handlers = 1
-	w.Handle = func(ctx context.Context, j *client.Job) error {
-		deliveries++
-		if deliveries == 2 { // the first one has added the tasks
-			defer close(ended)
-			cancelled, err := b.Cancel(ctx)
-			assert.NoError(t, err)
-			assert.True(t, cancelled)
-		}
-		return handle(context.WithoutCancel(ctx), j)
-	}
-	s.start(w)
-	<-ended
-	require.Empty(t, disqotest.Enqueued(t, s.broker, notify))
-	require.Empty(t, *got)
-}
-
 func TestBatchKeepsTheOptionsAndOrderOfItsTasks(t *testing.T) {
 	s := newShop(t)
 	s.do("QSET", "images", "MAXTRIES", 3)
 	tasks := calls(600)
 	tasks[1] = resize.Call(item{N: 1}, task.Group("ann"), task.Priority(5), task.At(time.Now().Add(time.Hour)))
 	b := s.batch(tasks)
-	require.ErrorContains(t, s.deliver(b.ID, s.show(b.ID)["body"].(string)), "postponed")
+	s.follow(s.App)
+	s.added(b, 600)
 	enqueued := disqotest.Enqueued(t, s.broker, resize)
 	require.Len(t, enqueued, 600)
 	for n, args := range enqueued {
@@ -171,7 +123,6 @@ func TestBatchProgressPassesSlowTasks(t *testing.T) {
 	s.until("the progress shows all quick tasks", func() bool {
 		counts, err := b.Progress(t.Context())
 		require.NoError(t, err)
-		s.broker.Advance(time.Second)
 		return counts == task.Counts{Total: 800, Done: 640}
 	})
 
@@ -248,7 +199,7 @@ func TestRefusedBatches(t *testing.T) {
 		"at most 512 bytes":           {tasks: calls(1, task.Group(strings.Repeat("g", 513)))},
 		"between 1 and 65535":         {tasks: calls(1, task.MaxTries(-1))},
 		"at most the longest one":     {tasks: calls(1, task.Backoff(time.Hour, time.Second))},
-		"only Queue, Delay, At and U": {options: []task.Option{task.MaxTries(1)}},
+		"only Queue, Delay, At, Prio": {options: []task.Option{task.MaxTries(1)}},
 	} {
 		_, err := s.Batch(t.Context(), c.tasks, notify.Call(item{}), c.options...)
 		require.ErrorContains(t, err, want)
@@ -260,4 +211,95 @@ func TestRefusedBatches(t *testing.T) {
 	s.do("ACKJOB", other.ID)
 	_, err = other.Wait(t.Context())
 	require.ErrorContains(t, err, "without the counts of a batch")
+}
+
+func TestPriorityOfABatch(t *testing.T) {
+	s := newShop(t)
+	own := task.Queue("default")
+	for _, c := range []struct {
+		name    string
+		tasks   []task.Call
+		options []task.Option
+		want    int64
+	}{
+		{"none", calls(1), nil, 1024},
+		{"its own", calls(1), []task.Option{task.Priority(7)}, 7},
+		{"its own, above the default", calls(1, own), []task.Option{task.Priority(2000)}, 2000},
+		{"of a task in its queue", calls(1, own, task.Priority(3)), []task.Option{task.Priority(7)}, 3},
+		{"not of a lazy task", calls(1, own, task.Priority(2000)), nil, 1024},
+		{"not of a task in another queue", calls(1, task.Priority(3)), nil, 1024},
+	} {
+		require.Equal(t, c.want, s.show(s.batch(c.tasks, c.options...).ID)["priority"], c.name)
+	}
+	b, err := s.Batch(t.Context(), nil, notify.Call(item{}, task.Priority(0)))
+	require.NoError(t, err)
+	require.Equal(t, int64(0), s.show(b.ID)["priority"], "of its final task")
+}
+
+func TestUrgentBatchPassesABacklog(t *testing.T) {
+	s := newShop(t)
+	ran := s.record(work)
+	s.enqueue(work, 1)
+	tasks := []task.Call{work.Call(item{N: 2}), work.Call(item{N: 3}, task.Priority(2000))}
+	_, err := s.Batch(t.Context(), tasks, work.Call(item{N: 4}, task.Queue("later")), task.Queue("default"), task.Priority(5))
+	require.NoError(t, err)
+	require.NoError(t, s.run())
+	require.Equal(t, []item{{N: 2}, {N: 1}, {N: 3}}, *ran)
+	final := disqotest.Jobs(t, s.broker, work)
+	require.Len(t, final, 1)
+	require.Equal(t, uint32(5), final[0].Priority)
+}
+
+func TestFailedTasks(t *testing.T) {
+	s := newShop(t)
+	ids := map[int]string{}
+	resize.Register(s.App, func(ctx context.Context, args item) error {
+		ids[args.N] = task.Current(ctx).ID
+		none, err := task.Current(ctx).FailedTasks(ctx)
+		assert.NoError(t, err)
+		assert.Empty(t, none)
+		return []error{nil, client.Bury(errors.New("corrupt")), client.Fail(errors.New("refused")), client.Bury(nil)}[args.N]
+	})
+	var failed []task.FailedTask
+	notify.Register(s.App, func(ctx context.Context, _ item) (err error) {
+		for range 2 { // the first time leaves a finished job
+			s.do("DELJOB", ids[3])
+		}
+		failed, err = task.Current(ctx).FailedTasks(ctx)
+		return err
+	})
+	s.batch(calls(4))
+	require.Equal(t, 3, s.runThroughFailures())
+	require.Equal(t, []task.FailedTask{
+		{ID: ids[1], Number: 1, Task: "resize", Args: []byte(`{"n":1}`), Reason: "corrupt"},
+		{ID: ids[2], Number: 2, Task: "resize", Args: []byte(`{"n":2}`), Reason: "refused"},
+		{ID: ids[3], Number: -1},
+	}, failed)
+
+	failed, err := task.Current(t.Context()).FailedTasks(t.Context())
+	require.NoError(t, err)
+	require.Empty(t, failed)
+}
+
+func TestRunTasksFinishesABatchBeforeALaterTask(t *testing.T) {
+	s := newShop(t)
+	ran := s.record(work)
+	s.enqueue(work, 3, task.Delay(10*time.Second))
+	_, err := s.Batch(t.Context(), []task.Call{work.Call(item{N: 1})}, work.Call(item{N: 2}))
+	require.NoError(t, err)
+	require.NoError(t, s.run())
+	require.Equal(t, []item{{N: 1}, {N: 2}, {N: 3}}, *ran)
+}
+
+func TestCancelOfABatchCanBeRepeated(t *testing.T) {
+	s := newShop(t)
+	s.recordCounts()
+	b := s.batch(calls(3))
+	s.follow(s.App)
+	s.added(b, 3)
+	s.do("DELJOB", b.ID, "UNFINISHED", "CLUSTER") // all that an interrupted call has done
+	cancelled, err := b.Cancel(t.Context())
+	require.NoError(t, err)
+	require.False(t, cancelled)
+	require.Empty(t, disqotest.Enqueued(t, s.broker, resize))
 }

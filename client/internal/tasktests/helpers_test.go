@@ -10,11 +10,17 @@ import (
 
 	"github.com/disqo/disqo/client"
 	"github.com/disqo/disqo/client/disqotest"
+	"github.com/disqo/disqo/client/internal/pace"
 	"github.com/disqo/disqo/client/task"
 	"github.com/disqo/disqo/server/tests/servertest"
 )
 
 const testTimeout = time.Minute
+
+func TestMain(m *testing.M) {
+	pace.Fetch = 200 * time.Millisecond // each worker waits so long at its end
+	servertest.MainParallel(m, 8)       // batches mostly pause
+}
 
 type item struct {
 	N    int    `json:"n"`

@@ -53,7 +53,7 @@ func TestNamesInLogAndMetrics(t *testing.T) {
 	for _, series := range []string{
 		`{queue="q\n�",task="` + label + `",outcome="failed"} 1`,
 		`{queue="q\n�",task="",outcome="postponed"} `,
-		`{queue="default",task="disqo.batch",outcome="done"} 1`,
+		`{queue="default",task="disqo.batch",outcome="postponed"} 1`,
 	} {
 		s.until(series, func() bool { return strings.Contains(metricsOf(w), series) })
 	}
