@@ -1,7 +1,6 @@
 """Batches with real brokers."""
 
 import asyncio
-import json
 from datetime import datetime, timedelta, timezone
 from typing import Any, Iterator, List
 
@@ -141,6 +140,13 @@ def test_repeated_steps_add_nothing_twice(album: Album) -> None:
         until(lambda: album.notified, "the final task runs")
     assert sorted(album.resized) == [0, 1, 2] and len(album.notified) == 1
     assert album.broker.run("QLEN", "final") == album.broker.run("QLEN", "images") == 0
+
+
+def test_batch_runs_before_its_first_save(album: Album) -> None:
+    batch = album.batch(range(3))
+    take(disqo.Client(album.broker.address))
+    album.broker.run("NACK", batch.id, "FREE", "DELAY", 15)
+    assert batch.state() == "running"
 
 
 def test_cancel(album: Album) -> None:

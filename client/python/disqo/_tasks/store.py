@@ -9,7 +9,7 @@ from .._connections.replies import fields
 from ..client import Client
 from ..errors import InvalidValue, Unanswered, UnreadableTask, code, own_errors, temporary
 from ..results import Outcome
-from ..task_format import Counts, FailedTask, read_body
+from ..task_format import Body, Counts, FailedTask, read_body
 from .batch_count import Count, show_each
 from .batch_state import BATCH_TASK, State, read_state
 from .declarations import Declarations, Schedule, send_schedule
@@ -176,8 +176,8 @@ class BrokerStore:
     def _batch_state(self, job: str, even_deleted: bool = False) -> Optional[State]:
         """Return the state of a batch that has not ended."""
         shown = self._client._show_at_owner(job)
-        is_deleted = shown.get("outcome") == b"deleted"
-        if not shown or (shown["state"] in (b"acked", b"finished") and not (even_deleted and is_deleted)):
+        is_wanted = even_deleted and shown.get("outcome") == b"deleted" and _batch_in(shown)
+        if not shown or (shown["state"] in (b"acked", b"finished") and not is_wanted):
             return None
         body = read_body(shown["body"])
         if body.task != BATCH_TASK:
@@ -201,10 +201,16 @@ def _failed_task(job: str, reply: Any) -> FailedTask:
     return FailedTask(job, int(number) if number.isdigit() else None, body.task, body.args, reason)
 
 
-def _is_batch_under_way(shown: Dict[str, Any]) -> bool:
-    """A batch postpones itself between two looks at its tasks."""
+def _batch_in(shown: Dict[str, Any]) -> Optional[Body]:
+    """Return the body of a job if it is a batch."""
     try:
         body = read_body(shown["body"])
     except UnreadableTask:
-        return False
-    return body.task == BATCH_TASK and bool(body.args.get("changed"))
+        return None
+    return body if body.task == BATCH_TASK else None
+
+
+def _is_batch_under_way(shown: Dict[str, Any]) -> bool:
+    """Its worker postpones a batch before it first saves the state."""
+    body = _batch_in(shown)
+    return body is not None and bool(body.args.get("changed") or (shown.get("backing-off") and not shown["tries"]))
