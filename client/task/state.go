@@ -77,7 +77,11 @@ func isBatchUnderWay(shown any) bool {
 		Task string
 		Args struct{ Changed int64 }
 	}
-	return json.Unmarshal([]byte(body), &m) == nil && m.Task == batchTask && m.Args.Changed != 0
+	if json.Unmarshal([]byte(body), &m) != nil || m.Task != batchTask {
+		return false
+	}
+	postponed := field(shown, "backing-off") == int64(1) && field(shown, "tries") == int64(0) // that comes before the first save
+	return m.Args.Changed != 0 || postponed
 }
 
 // field returns a value from a reply that has names and values in turn, or nil.

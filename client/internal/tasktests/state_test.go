@@ -81,6 +81,15 @@ func TestStatesOfABatch(t *testing.T) {
 	require.Equal(t, task.StateDone, s.state(b))
 }
 
+func TestBatchRunsBeforeItsFirstSave(t *testing.T) {
+	s := newShop(t)
+	b := s.batch(calls(1))
+	s.do("GETJOB", "FROM", "default")
+	s.do("NACK", b.ID, "FREE", "DELAY", 15)
+	require.Equal(t, task.StateRunning, s.state(b))
+	require.Equal(t, task.StateDelayed, s.state(s.batch(calls(1), task.Delay(time.Hour))))
+}
+
 func TestDamagedIDs(t *testing.T) {
 	s := newShop(t)
 	job := task.New[item]("job")
