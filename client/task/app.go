@@ -88,7 +88,7 @@ func (a *App) run(ctx context.Context, j *client.Job) error {
 	if t.timeLimit > 0 {
 		j.LimitTime(t.timeLimit)
 	}
-	ctx = context.WithValue(ctx, runKey{}, &Run{Job: j, Counts: counts, app: a})
+	ctx = context.WithValue(ctx, runKey{}, &Run{Job: j, Counts: counts})
 	return through(ctx, a.OnRun, m, func(ctx context.Context) error { return t.run(ctx, m.Args) })
 }
 
@@ -96,8 +96,6 @@ func (a *App) run(ctx context.Context, j *client.Job) error {
 type Run struct {
 	*client.Job         // has the ID and the tries, and takes the progress
 	Counts      *Counts // of the batch, if this is its final task; otherwise nil
-
-	app *App // nil: a test has made the run
 }
 
 type runKey struct{}

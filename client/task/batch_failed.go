@@ -11,6 +11,9 @@ import (
 	"strings"
 
 	"github.com/redis/go-redis/v9"
+
+	"github.com/disqo/disqo/client"
+	"github.com/disqo/disqo/client/internal/link"
 )
 
 // FailedTask is a task of a batch that has failed for good. If the broker no longer has it, only its ID is known.
@@ -25,16 +28,17 @@ type FailedTask struct {
 // FailedTasks returns the first 1,000 dead tasks of the batch, if this is its final task. Otherwise the list is empty. Each call asks
 // the broker, and the user needs +show.
 func (r *Run) FailedTasks(ctx context.Context) ([]FailedTask, error) {
-	if r.Counts == nil || r.app == nil {
+	if r.Counts == nil || r.Job == nil || link.WorkerOf(r.Job) == nil {
 		return nil, nil
 	}
+	c := link.WorkerOf(r.Job).Client.(*client.Client)
 	var body struct{ Failed []string }
 	if err := json.Unmarshal(bytes.TrimPrefix(r.Body, byteOrderMark), &body); err != nil {
 		return nil, fmt.Errorf("disqo: cannot read the list of failed tasks: %w", err)
 	}
 	var failed []FailedTask
 	for ids := range slices.Chunk(body.Failed, showMax) {
-		for i, reply := range showAll(ctx, r.app.Client, ids, "CLUSTER") {
+		for i, reply := range showAll(ctx, c, ids, "CLUSTER") {
 			shown, err := reply.Result()
 			if err != nil && !errors.Is(err, redis.Nil) {
 				return nil, fmt.Errorf("disqo: cannot read the failed task %s: %w", ids[i], err)

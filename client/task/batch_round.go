@@ -220,8 +220,11 @@ func (b *followed) cleanUp(ctx context.Context) {
 		return
 	}
 	for ids := range slices.Chunk(b.spent, cleanUpMax) {
-		if _, err := b.client.Do(ctx, deletion(ids)...); err != nil { // with CLUSTER, the keys would stay
-			return
+		// Only the plain form frees keys, but without command-scope cluster it reaches only one node.
+		for _, reply := range link.DoAll(ctx, b.client, [][]any{deletion(ids), append(deletion(ids), "CLUSTER")}) {
+			if reply.Err() != nil {
+				return
+			}
 		}
 	}
 }

@@ -224,6 +224,7 @@ describe('batches', { concurrency: 4 }, () => {
     await client.execute('BURY', ...waiting);
     assert.equal((await batch.result()).dead, 1001);
     await client.cancel(waiting[0]);
+    await client.execute('DELJOB', waiting[0]); // KEEP has left a finished job
     const handle = report.handle(await client.find('last', `${batch.id}:then`));
     work({ queues: ['last'] });
     const failed = await handle.result();

@@ -212,6 +212,13 @@ def test_finished_batch_keeps_only_what_was_asked_for(album: Album) -> None:
     assert album.broker.run("INFO")["used_memory_keys"] < 2000
 
 
+def test_finished_tasks_are_deleted_at_all_nodes(cluster: List[Broker]) -> None:
+    album = Album(cluster[0])
+    with serving(album.app):
+        assert album.batch(range(20)).result(60) == Counts(20, 20, 0, 0)
+        until(lambda: [node.run("INFO")["finished_jobs"] for node in cluster] == [1] * 3, "only the batch stays")
+
+
 def test_paused_queue_holds_up_only_its_own_tasks(album: Album) -> None:
     album.broker.run("PAUSE", "images", "IN")
     album.broker.run("QSET", "other", "MAXTRIES", 2)

@@ -99,7 +99,8 @@ export class BrokerBackend implements Backend {
   /** Returns the waiting tasks of a batch that is unfinished, or deleted by a cancellation that may have failed half-way. */
   private async cancellable(id: string): Promise<string[] | undefined> {
     const shown = await this.jobs.show(id);
-    const isOver = !shown || (shown.state === 'finished' && shown.outcome !== 'deleted');
+    const isDeletedBatch = shown?.outcome === 'deleted' && (shown.body as Buffer).includes(BATCH_TASK);
+    const isOver = !shown || (shown.state === 'finished' && !isDeletedBatch);
     return isOver ? undefined : readBatch(id, shown).waiting;
   }
 
@@ -110,10 +111,7 @@ export class BrokerBackend implements Backend {
   }
 }
 
-function failedTaskOf(id: string, { body, outcome, reason, unique }: Fields): FailedTask {
-  if (outcome === 'deleted') { // its KEEP would show what the user has deleted
-    return failedTask(id, {});
-  }
+function failedTaskOf(id: string, { body, reason, unique }: Fields): FailedTask {
   const number = /:(\d+)$/.exec(String(unique))?.[1];
   return failedTask(id, { body: body as Buffer | undefined, number: number ? Number(number) : undefined, reason: reason ? String(reason) : undefined });
 }

@@ -2,7 +2,7 @@
 
 import { fromJson, isObject } from './json';
 
-/** A task of a batch that has failed for good. What is unknown is undefined, so a task that was deleted has only its ID. */
+/** A task of a batch that has failed for good. What is unknown is undefined, so a task that the broker no longer has shows only its ID. */
 export interface FailedTask {
   id: string;
   /** Its position in the batch, counted from 0. */

@@ -158,7 +158,7 @@ export class BatchRun {
     }
   }
 
-  /** While a node is down, deletions would use up what the others can remember for it. DELJOB with CLUSTER would not free the keys. */
+  /** While a node is down, deletions would use up what the others can remember for it. */
   private async cleanUp(): Promise<void> {
     const { pipelines, stopping } = this.around;
     if (this.deletable.length === 0 || stopping.aborted) {
@@ -168,7 +168,8 @@ export class BatchRun {
     const isIncomplete = shown.some((name, i) => i % 2 === 0 && /^incomplete/i.test(String(name)));
     for (const ids of isIncomplete ? [] : inPieces(this.deletable, DELETE_MAX)) {
       if (!stopping.aborted) {
-        await pipelines.call(['DELJOB', ...ids]);
+        await pipelines.call(['DELJOB', ...ids]); // only this form frees keys, but without command-scope cluster it reaches only one node
+        await pipelines.call(['DELJOB', ...ids, 'CLUSTER']);
       }
     }
   }

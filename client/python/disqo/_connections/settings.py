@@ -61,6 +61,10 @@ class Settings:
             self._ask_again_at[queue] = now + _REFUSAL_TIME
         return self._known.get(queue, (0.0, {}))[1]
 
+    def knows(self, queue: Queue) -> bool:
+        """Return whether a node has answered for a queue, so that its settings are no guess."""
+        return queue in self._known
+
     def forget(self) -> None:
         """Ask again at the next use, because the settings have changed."""
         self._known = {}

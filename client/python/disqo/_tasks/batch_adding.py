@@ -98,14 +98,14 @@ class Adder:
         return step
 
     def _options_of(self, part: Part) -> Tuple[Options, bool]:
-        """Return the options of a part's jobs, and whether the application has asked to keep them."""
+        """Return the options of a part's jobs, and whether the application may have asked to keep them."""
         options = part.job_options()
         settings = {} if {"keep", "maxtries"} <= options.keys() else self._client.settings(part.queue)
         keep = options.get("keep", settings.get("keep", 0))
         options["keep"] = max(keep, KEEP_TIME)
         if "maxtries" not in options and not settings.get("maxtries"):
             options["maxtries"] = _USUAL_TRIES
-        return options, keep > 0
+        return options, keep > 0 or not self._client._settings.knows(part.queue)
 
     def _commands(self, queue: str, options: Options, bodies: Dict[Any, str], key_time: int) -> List[Command]:
         """Return the ADDJOBs for bodies, which are given by the ends of their keys."""

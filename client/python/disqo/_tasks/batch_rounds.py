@@ -150,11 +150,12 @@ class Batch:
         return isinstance(shown, list) and len(shown) % 2 == 0
 
     def _delete_spent(self, is_wanted: Callable[[], bool]) -> None:
-        """Whatever stays is dropped later. DELJOB would keep the keys if it had the word CLUSTER."""
+        """Only the plain DELJOB frees keys, but without command-scope cluster it reaches only one node."""
         for start in range(0, len(self._spent), PART_MAX):
-            [reply] = self._client._tell_each([("DELJOB", *self._spent[start:start + PART_MAX])], ANSWER_TIME)
-            if isinstance(reply, Exception) or not is_wanted():
-                return
+            command = ("DELJOB", *self._spent[start:start + PART_MAX])
+            replies = self._client._tell_each([command, (*command, "CLUSTER")], ANSWER_TIME)
+            if any(isinstance(reply, Exception) for reply in replies) or not is_wanted():
+                return  # the broker drops the rest when it needs memory
 
     def _fail(self, error: Exception) -> None:
         """Only a delivery can use up a try, so the next one fails with the error."""
