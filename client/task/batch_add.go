@@ -11,10 +11,9 @@ import (
 )
 
 const (
-	stepMax     = 500             // tasks that are added between two saves
-	addTime     = 5 * time.Second // for a step; the next pass tries again
-	taskKeyTime = time.Minute     // in which a repeated step adds no task twice
-	taskTries   = 10              // so that a failing task ends
+	stepMax   = 500             // tasks that are added between two saves
+	addTime   = 5 * time.Second // for a step; the next pass tries again
+	taskTries = 10              // so that a failing task ends
 )
 
 // share is the first tasks of a part, which a step adds.
@@ -50,7 +49,7 @@ func (b *followed) add(ctx context.Context, step []share) {
 	var jobs []client.NewJob
 	for _, s := range step {
 		p := b.state.Parts[s.part]
-		jobs = append(jobs, p.slice(0, s.tasks).jobs(b.id, defaults[p.Queue])...)
+		jobs = append(jobs, p.slice(0, s.tasks).jobs(b.id, defaults[p.Queue], b.keys.reservation())...)
 	}
 	ids, errs := b.client.AddEach(ctx, jobs)
 	parts := []part{}
@@ -132,7 +131,7 @@ func (p part) without(errs []error) (rest []part) {
 	return rest
 }
 
-func (p part) jobs(batchID string, queue queueDefaults) []client.NewJob {
+func (p part) jobs(batchID string, queue queueDefaults, keyTime time.Duration) []client.NewJob {
 	o := p.Options
 	if o.MaxTries == 0 && queue.maxTries == 0 {
 		o.MaxTries = taskTries
@@ -141,7 +140,7 @@ func (p part) jobs(batchID string, queue queueDefaults) []client.NewJob {
 	shared := slices.Clip(append(o.forAdd(), client.FollowUp()))
 	jobs := make([]client.NewJob, len(p.Bodies))
 	for i, body := range p.Bodies {
-		once := client.Unique(fmt.Sprintf("%s:%d", batchID, p.First+i), taskKeyTime)
+		once := client.Unique(fmt.Sprintf("%s:%d", batchID, p.First+i), keyTime)
 		jobs[i] = client.NewJob{Queue: p.Queue, Body: []byte(body), Options: append(shared, once)}
 	}
 	return jobs

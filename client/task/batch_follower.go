@@ -26,6 +26,7 @@ const (
 type follower struct {
 	worker *link.Worker
 	roster roster
+	keys   keyBudget
 	nudge  chan struct{} // has a value if a waiting runner should look at the roster
 
 	mu       sync.Mutex
@@ -44,6 +45,7 @@ func followerOf(w *link.Worker) *follower {
 
 // follow takes a batch that its handler has postponed.
 func (f *follower) follow(b *followed) {
+	b.keys = &f.keys
 	if !f.roster.put(b) {
 		f.wake([]*followed{b})
 	}

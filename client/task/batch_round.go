@@ -31,6 +31,7 @@ type followed struct {
 	client    *client.Client // adds and counts the tasks
 	id, queue string
 	delivery  string // id:token
+	keys      *keyBudget
 
 	// The round that runs owns the rest.
 	state      batchState
@@ -50,7 +51,7 @@ type followed struct {
 
 func newFollowed(w *link.Worker, c *client.Client, j *client.Job, s batchState) *followed {
 	return &followed{
-		worker: w, client: c, id: j.ID, queue: j.Queue, delivery: fmt.Sprintf("%s:%d", j.ID, j.Token),
+		worker: w, client: c, id: j.ID, queue: j.Queue, delivery: fmt.Sprintf("%s:%d", j.ID, j.Token), keys: new(keyBudget),
 		state: s, changedAt: time.Now(), lively: true, turn: rand.N(1 << 30),
 		refused: map[string]bool{}, doubted: map[string]bool{}, unkept: map[string]bool{},
 	}
@@ -113,7 +114,7 @@ func (b *followed) endPass(ctx context.Context, batches int) (roundEnd, error) {
 		}
 		err := b.finish(ctx)
 		if err == nil {
-			b.cleanUp(ctx)
+			b.keys.leave(b.state.Total - b.cleanUp(ctx))
 			return over, nil
 		}
 		b.noteObstacle(err)
@@ -210,23 +211,25 @@ func (b *followed) addFinal(ctx context.Context) error {
 
 // cleanUp deletes the finished tasks that only the batch has needed. An error ends it quietly: the user need not have +deljob, and the
 // broker drops finished jobs itself when it needs their memory.
-func (b *followed) cleanUp(ctx context.Context) {
+func (b *followed) cleanUp(ctx context.Context) (deleted int) {
 	if len(b.spent) == 0 {
-		return
+		return 0
 	}
 	// While a node is down, the others remember each deletion for it, and their room for that is limited.
 	shown, err := b.client.Do(ctx, "SHOW", b.id, "CLUSTER")
 	if err != nil || isIncomplete(shown) {
-		return
+		return 0
 	}
 	for ids := range slices.Chunk(b.spent, cleanUpMax) {
 		// Only the plain form frees keys, but without command-scope cluster it reaches only one node.
 		for _, reply := range link.DoAll(ctx, b.client, [][]any{deletion(ids), append(deletion(ids), "CLUSTER")}) {
 			if reply.Err() != nil {
-				return
+				return deleted
 			}
 		}
+		deleted += len(ids)
 	}
+	return deleted
 }
 
 // isIncomplete reports whether a reply to SHOW CLUSTER ends with the note that a node has not answered.

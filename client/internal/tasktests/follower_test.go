@@ -159,6 +159,23 @@ func TestFinishedBatchKeepsWhatOthersMayRead(t *testing.T) {
 	}
 }
 
+func TestKeptTasksOfManyBatchesLeaveFewKeys(t *testing.T) {
+	t.Parallel()
+	s := newShop(t)
+	s.countRuns(notify)
+	s.follow(s.App)
+	s.until("the key of a task ends with it", func() bool {
+		b := s.batch(calls(700, task.Keep(time.Hour)))
+		ids := s.added(b, 700)
+		s.onEach("ACKJOB", ids)
+		s.wait(b)
+		shown := s.show(ids[0])
+		again, err := s.Client.Do(t.Context(), "ADDJOB", shown["queue"], "", 0, "UNIQUE", shown["unique"], "DELAY", 3600)
+		require.NoError(t, err)
+		return again != ids[0]
+	})
+}
+
 func TestStopHandsABatchOver(t *testing.T) {
 	s := newShop(t)
 	finals := s.countRuns(notify)

@@ -139,6 +139,18 @@ describe('batches', { concurrency: 4 }, () => {
     assert.deepEqual([await batch.progress(), await batch.cancel()], [allDone(603), false]);
   });
 
+  test('tasks that are kept leave only so many keys', async (t) => {
+    const { app, proxy, step, work } = await startProxied(t);
+    work();
+    await app.batch(times(2001, () => step.call({}, { keep: 60 })), step.call({})).then((batch) => batch.result());
+    assert.equal(proxy.lines(/^ADDJOB .* FOR 60 /).length, 2001);
+    await until('a task reserves no key', async () => {
+      const batch = await app.batch([step.call({})], step.call({}));
+      await batch.result();
+      return !proxy.lines(/^ADDJOB /).find((line) => line.includes(`${batch.id}:0`)).includes(' FOR ');
+    });
+  });
+
   test('a repeated step adds nothing twice', async (t) => {
     const { app, length, log, proxy, saves, step, work } = await startProxied(t);
     const batch = await app.batch(times(5, () => step.call({}, { queue: 'idle' })), step.call({}));

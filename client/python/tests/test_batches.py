@@ -12,6 +12,7 @@ from broker import Broker, until
 import disqo
 from disqo import Counts, FailedTask
 from disqo._tasks.batch_adding import Adder
+from disqo._tasks.batch_keys import KeyBudget
 from disqo._tasks.batch_rounds import Batch
 from disqo._tasks.batch_state import read_state
 from disqo.task_format import read_body
@@ -28,7 +29,7 @@ def album(broker: Broker) -> Album:
 def take(client: disqo.Client, queue: str = "final") -> Batch:
     """Get a batch as a worker does, to run its rounds by hand."""
     [job] = jobs_of(client.getjob([queue], 1, 60, False, tries=True))
-    return Batch(client, job, read_state(read_body(job.body).args), {})
+    return Batch(client, KeyBudget(), job, read_state(read_body(job.body).args), {})
 
 
 def test_format(album: Album) -> None:
@@ -132,7 +133,7 @@ def test_repeated_steps_add_nothing_twice(album: Album) -> None:
     batch = album.batch(range(3))
     client = disqo.Client(album.broker.address)
     for _ in range(2):  # as if each worker had been killed before it saved the ids
-        assert Adder(client, batch.id, read_state(album.state(batch))).add_step()
+        assert Adder(client, KeyBudget(), batch.id, read_state(album.state(batch))).add_step()
         with serving(album.app, "images"):
             until(lambda: len(album.resized) == 3, "the tasks run")
     with serving(album.app):
@@ -186,7 +187,7 @@ def test_cancel_can_be_repeated_after_it_has_deleted_only_the_batch(album: Album
 def test_only_refused_tasks_are_added_again(album: Album, monkeypatch: pytest.MonkeyPatch) -> None:
     batch = album.batch(range(5))
     state = read_state(album.state(batch))
-    adder = Adder(disqo.Client(album.broker.address), batch.id, state)
+    adder = Adder(disqo.Client(album.broker.address), KeyBudget(), batch.id, state)
     full = disqo.OutOfMemory("OOM")
     with monkeypatch.context() as patch:
         patch.setattr(adder, "_add", lambda _: [b"a", full, b"c", full, full])
@@ -210,6 +211,20 @@ def test_finished_batch_keeps_only_what_was_asked_for(album: Album) -> None:
         assert album.app.batch(calls, then=album.notify.call()).result(60) == Counts(603, 603, 0, 0)
         until(lambda: album.broker.run("INFO")["finished_jobs"] == 4, "only three tasks and the batch stay")
     assert album.broker.run("INFO")["used_memory_keys"] < 2000
+
+
+def test_kept_tasks_of_many_batches_leave_few_keys(album: Album, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr("disqo._tasks.batch_keys._LEFT_MAX", 10)
+    album.broker.run("QSET", "images", "KEEP", 60)
+
+    def memory_of_a_batch() -> Any:
+        before = album.broker.run("INFO")["used_memory_keys"]
+        album.batch(range(50)).result(60)
+        return album.broker.run("INFO")["used_memory_keys"] - before
+
+    with serving(album.app):
+        assert memory_of_a_batch() > 5000
+        until(lambda: memory_of_a_batch() < 1000, "the tasks reserve no keys")
 
 
 def test_finished_tasks_are_deleted_at_all_nodes(cluster: List[Broker]) -> None:

@@ -46,7 +46,7 @@ function unfinishedNote(job, { waiting, unadded }) {
   if (waiting.length + unadded.length === 0) return 'No task is left.'
   if (waiting.length === 0) return ''
   if (job.state === 'finished') return 'The batch has ended without counting these tasks. They may still run.'
-  return job.state === 'dead' ? 'The batch counts these tasks only after it is retried. They may still run.' : ''
+  return job.state === 'dead' ? 'The batch counts these tasks only after it is retried. They may still run.' : 'A task that has just ended stays here until the batch has counted it.'
 }
 
 // unaddedTasks returns the card that counts the tasks that are not yet added, by queue.

@@ -6,12 +6,11 @@ import type { Answer, Pipelines } from '../pipeline';
 import { QueueSettings, ttlOf } from '../queue-settings';
 import type { Word } from '../resp';
 import { ANSWER_MS } from '../time';
+import type { KeyBudget } from './batch-keys';
 import { KEEP_TIME, optionsOf, Part, PART_MAX, State } from './batch-state';
 import { withCounts } from './message';
 
-// For how many seconds the keys stay reserved. Each takes the broker's memory meanwhile.
-const TASK_KEY_TIME = 60;
-const FINAL_KEY_TIME = 3600;
+const FINAL_KEY_TIME = 3600; // seconds in which the final task is not added twice
 const TASK_TRIES = 10; // so that a failing task ends
 const LIMIT_MS = timeoutMsOf({}) + ANSWER_MS;
 
@@ -28,7 +27,13 @@ export class Adder {
   private readonly skipped = new Set<string>(); // queues that have refused a task in this pass
   private readonly doubtful = new Set<string>(); // queues that have refused a task in their last step
 
-  constructor(private readonly pipelines: Pipelines, private readonly settings: QueueSettings, private readonly id: string, private readonly state: State) {}
+  constructor(
+    private readonly pipelines: Pipelines,
+    private readonly settings: QueueSettings,
+    private readonly keys: KeyBudget,
+    private readonly id: string,
+    private readonly state: State,
+  ) {}
 
   /** Whether this pass has tasks left to add. */
   get hasStep(): boolean {
@@ -82,7 +87,7 @@ export class Adder {
   private async send(shares: readonly Share[], settings: readonly (Fields | undefined)[]): Promise<Answer[]> {
     try {
       const commands = shares.flatMap(({ part, count }, i) => {
-        const options = taskOptions(part, settings[i]);
+        const options = { ...taskOptions(part, settings[i]), uniqueFor: this.keys.reservation };
         return part.bodies.slice(0, count).map((body, n) => this.command(part.queue, body, part.first + n, options, settings[i]));
       });
       return await this.pipelines.send(commands, LIMIT_MS);
@@ -131,6 +136,5 @@ function taskOptions(part: Part, settings: Fields = {}): AddOptions {
     ...options,
     keep: Math.max(options.keep ?? numberOf(settings, 'keep'), KEEP_TIME),
     maxTries: options.maxTries ?? (numberOf(settings, 'maxtries') ? undefined : TASK_TRIES),
-    uniqueFor: TASK_KEY_TIME,
   };
 }

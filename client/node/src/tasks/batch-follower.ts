@@ -9,6 +9,7 @@ import { classify } from '../problems';
 import { summaryOf } from '../text';
 import { now, pause, sharedController } from '../time';
 import { timing } from '../timing';
+import { KeyBudget } from './batch-keys';
 import { BatchRun, Round, Surroundings } from './batch-run';
 import type { State } from './batch-state';
 
@@ -38,6 +39,7 @@ export class Follower {
     this.around = {
       pipelines: new Pipelines(client.nodes, this.halted.signal),
       settings: client.producer.settings,
+      keys: new KeyBudget(),
       stopping,
       onSetback: (batch, error) => this.warn(`${batch.label} has to wait`, error),
     };

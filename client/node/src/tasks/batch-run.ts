@@ -13,6 +13,7 @@ import { cut, FIRST_LINE_MAX } from '../text';
 import { now, USUAL_TTL } from '../time';
 import { Adder } from './batch-add';
 import { Count, RUNS_MAX } from './batch-count';
+import type { KeyBudget } from './batch-keys';
 import { remaining, State, weightOf, writeState } from './batch-state';
 import { toJson } from './json';
 import { countsOf } from './message';
@@ -30,6 +31,7 @@ const IDLE_PAUSE = 3; // seconds
 export interface Surroundings {
   readonly pipelines: Pipelines;
   readonly settings: QueueSettings;
+  readonly keys: KeyBudget;
   readonly stopping: AbortSignal;
   /** Is told of each error after which a batch tries again. */
   onSetback(batch: BatchRun, error: unknown): void;
@@ -62,7 +64,7 @@ export class BatchRun {
     this.label = labelOf(job);
     this.name = job.name;
     this.weight = weightOf(state);
-    this.adder = new Adder(around.pipelines, around.settings, job.id, state);
+    this.adder = new Adder(around.pipelines, around.settings, around.keys, job.id, state);
   }
 
   /** Adds one step, or else ends the pass. It rejects if the state cannot be saved, or the job cannot be parked. */
@@ -122,7 +124,8 @@ export class BatchRun {
       return 'over';
     }
     if (isComplete && !this.around.stopping.aborted && await this.finish()) {
-      await this.cleanUp().catch(() => undefined); // many workers lack the right, and the broker drops the tasks when it needs memory
+      const deleted = await this.cleanUp().catch(() => 0); // many workers lack the right, and the broker drops the tasks when it needs memory
+      this.around.keys.leave(this.state.total - deleted);
       return 'over';
     }
     if (this.refusal) {
@@ -158,11 +161,11 @@ export class BatchRun {
     }
   }
 
-  /** While a node is down, deletions would use up what the others can remember for it. */
-  private async cleanUp(): Promise<void> {
+  /** Returns how many tasks it has deleted. While a node is down, deletions would use up what the others can remember for it. */
+  private async cleanUp(): Promise<number> {
     const { pipelines, stopping } = this.around;
     if (this.deletable.length === 0 || stopping.aborted) {
-      return;
+      return 0;
     }
     const shown = listOf(await pipelines.call(['SHOW', this.id, 'CLUSTER']));
     const isIncomplete = shown.some((name, i) => i % 2 === 0 && /^incomplete/i.test(String(name)));
@@ -172,6 +175,7 @@ export class BatchRun {
         await pipelines.call(['DELJOB', ...ids, 'CLUSTER']);
       }
     }
+    return isIncomplete ? 0 : this.deletable.length;
   }
 
   /** Saves the state if it has changed, and reports whether the job is still this worker's. */

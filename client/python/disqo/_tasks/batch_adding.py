@@ -2,17 +2,17 @@
 
 import itertools
 from dataclasses import replace
-from typing import Any, Dict, Iterator, List, Set, Tuple
+from typing import Any, Dict, Iterator, List, Optional, Set, Tuple
 
 from .._connections.node import ANSWER_TIME, Command
 from ..client import Client
 from ..errors import NODE_FAILURES
 from ..task_format import with_counts
+from .batch_keys import KeyBudget
 from .batch_state import KEEP_TIME, PART_MAX, Part, State
 from .options import Options, for_now
 
-_TASK_KEY_TIME = 60  # seconds in which the next worker gets the same ids. The broker cannot drop a key for memory.
-_FINAL_KEY_TIME = 3600
+_FINAL_KEY_TIME = 3600  # seconds in which the final task is not added twice
 _COPY_TIME = 5  # seconds for which the broker tries to get a job's copies
 _USUAL_TRIES = 10  # so that a task that always fails ends
 
@@ -28,10 +28,11 @@ def _rest_of(part: Part, added: Set[int]) -> Iterator[Part]:
 class Adder:
     """Adds the tasks of one batch. A pass ends when each queue has all its tasks, or has refused one."""
 
-    def __init__(self, client: Client, batch: str, state: State) -> None:
+    def __init__(self, client: Client, keys: KeyBudget, batch: str, state: State) -> None:
         self.unkept: Set[str] = set()  # the tasks that have KEEP only so that they can be counted
         self.errors: List[Exception] = []  # of this pass; one for each queue
         self._client = client
+        self._keys = keys
         self._batch = batch
         self._state = state
         self._skipped: Set[str] = set()  # the queues that have refused a task in this pass
@@ -54,7 +55,7 @@ class Adder:
         for part in step:
             options, is_kept = self._options_of(part)
             bodies = dict(enumerate(part.bodies, part.first))
-            commands += self._commands(part.queue, options, bodies, _TASK_KEY_TIME)
+            commands += self._commands(part.queue, options, bodies, self._keys.reservation())
             tasks += [(part.queue, number, is_kept) for number in bodies]
         added: Set[int] = set()
         for (queue, number, is_kept), reply in zip(tasks, self._add(commands)):
@@ -107,10 +108,12 @@ class Adder:
             options["maxtries"] = _USUAL_TRIES
         return options, keep > 0 or not self._client._settings.knows(part.queue)
 
-    def _commands(self, queue: str, options: Options, bodies: Dict[Any, str], key_time: int) -> List[Command]:
+    def _commands(self, queue: str, options: Options, bodies: Dict[Any, str],
+                  key_time: Optional[int]) -> List[Command]:
         """Return the ADDJOBs for bodies, which are given by the ends of their keys."""
         words = self._client._job_options(queue, **for_now(options))
-        return [("ADDJOB", queue, body, _COPY_TIME * 1000, *words, "UNIQUE", f"{self._batch}:{name}", "FOR", key_time)
+        reservation: Command = ("FOR", key_time) if key_time else ()
+        return [("ADDJOB", queue, body, _COPY_TIME * 1000, *words, "UNIQUE", f"{self._batch}:{name}", *reservation)
                 for name, body in bodies.items()]
 
     def _add(self, commands: List[Command]) -> List[Any]:

@@ -9,6 +9,7 @@ from typing import Callable, Dict, List, Optional, Tuple
 
 from .._connections.node import ANSWER_TIME
 from ..client import Client
+from .batch_keys import KeyBudget
 from .batch_rounds import PARK_TIME, Batch
 
 _BATCHES_MAX = 5000
@@ -23,6 +24,7 @@ class Follower:
     """One thread keeps all batches parked, and a few others run their rounds. They start with the first batch."""
 
     def __init__(self, client: Client) -> None:
+        self.keys = KeyBudget()
         self._client = client
         self._pid = os.getpid()
         self._changed = threading.Condition()

@@ -15,6 +15,7 @@ from ..job import Job
 from ..task_format import COUNTS, to_json
 from .batch_adding import Adder
 from .batch_count import PROBES, Count
+from .batch_keys import KeyBudget
 from .batch_state import PART_MAX, State, write_state
 
 PARK_TIME = 15  # seconds after which a batch comes again if its worker is lost
@@ -36,17 +37,18 @@ def _passes(error: Exception) -> bool:
 class Batch:
     """One delivery of a batch's job. Only one thread at a time may run its rounds."""
 
-    def __init__(self, client: Client, job: Job, state: State, headers: Dict[str, str]) -> None:
+    def __init__(self, client: Client, keys: KeyBudget, job: Job, state: State, headers: Dict[str, str]) -> None:
         self.id = job.id
         self.weight = _TASK_WEIGHT * state.total + sum(len(body) for part in state.parts for body in part.bodies)
         self.is_over = False  # for this worker
         self.is_idle = False  # whether its latest count has found nothing, and nothing was added before it
         self._client = client
+        self._keys = keys
         self._delivery = job.delivery
         self._queue = job.queue
         self._state = state
         self._headers = headers
-        self._adder = Adder(client, job.id, state)
+        self._adder = Adder(client, keys, job.id, state)
         self._is_saved = bool(state.changed)
         self._changed_at = time.monotonic()
         self._has_added = False  # since the latest count
@@ -141,21 +143,23 @@ class Batch:
             self._adder.errors.append(reply)
             return
         self.is_over = True
-        if reply and self._spent and self._is_cluster_whole():
-            self._delete_spent(is_wanted)
+        is_deleted = reply and self._spent and self._is_cluster_whole() and self._delete_spent(is_wanted)
+        self._keys.leave(self._state.total - (len(self._spent) if is_deleted else 0))
 
     def _is_cluster_whole(self) -> bool:
         """The nodes remember only so many deletions for one that is down, and the application may need those."""
         [shown] = self._client.tell("SHOW", [self.id], "CLUSTER")
         return isinstance(shown, list) and len(shown) % 2 == 0
 
-    def _delete_spent(self, is_wanted: Callable[[], bool]) -> None:
-        """Only the plain DELJOB frees keys, but without command-scope cluster it reaches only one node."""
+    def _delete_spent(self, is_wanted: Callable[[], bool]) -> bool:
+        """Return whether all are deleted. Otherwise the broker drops the rest when it needs memory."""
         for start in range(0, len(self._spent), PART_MAX):
             command = ("DELJOB", *self._spent[start:start + PART_MAX])
+            # Only the plain form frees keys, but without command-scope cluster it reaches only one node.
             replies = self._client._tell_each([command, (*command, "CLUSTER")], ANSWER_TIME)
             if any(isinstance(reply, Exception) for reply in replies) or not is_wanted():
-                return  # the broker drops the rest when it needs memory
+                return False
+        return True
 
     def _fail(self, error: Exception) -> None:
         """Only a delivery can use up a try, so the next one fails with the error."""

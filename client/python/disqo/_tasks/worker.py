@@ -105,7 +105,8 @@ class TaskWorker(Worker):
             job.set_body(write_state(dataclasses.replace(state, error=""), body.headers))
             raise DisqoError(f"the batch cannot go on: {state.error}")
         yields = is_ordered(self._client, job.queue)
-        raise Postpone(self._follower.follow(Batch(self._client, job, state, body.headers)), yield_place=yields)
+        batch = Batch(self._client, self._follower.keys, job, state, body.headers)
+        raise Postpone(self._follower.follow(batch), yield_place=yields)
 
     def _label_of(self, job: Job) -> str:
         """Return a job's task for metrics, or "" for an unknown one: its name could be anything."""
