@@ -160,7 +160,6 @@ func TestFinishedBatchKeepsWhatOthersMayRead(t *testing.T) {
 }
 
 func TestKeptTasksOfManyBatchesLeaveFewKeys(t *testing.T) {
-	t.Parallel()
 	s := newShop(t)
 	s.countRuns(notify)
 	s.follow(s.App)

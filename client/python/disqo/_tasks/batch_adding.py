@@ -112,7 +112,7 @@ class Adder:
                   key_time: Optional[int]) -> List[Command]:
         """Return the ADDJOBs for bodies, which are given by the ends of their keys."""
         words = self._client._job_options(queue, **for_now(options))
-        reservation: Command = ("FOR", key_time) if key_time else ()
+        reservation: Command = ["FOR", key_time] if key_time else []
         return [("ADDJOB", queue, body, _COPY_TIME * 1000, *words, "UNIQUE", f"{self._batch}:{name}", *reservation)
                 for name, body in bodies.items()]
 

@@ -111,7 +111,7 @@ class Batch:
     def _park(self, seconds: int = PARK_TIME) -> bool:
         """Park the batch with its latest state, and return whether this worker still has it."""
         self._state.changed = self._state.changed or int(time.time())
-        body = [] if self._is_saved else ["BODY", write_state(self._state, self._headers)]
+        body: Command = [] if self._is_saved else ["BODY", write_state(self._state, self._headers)]
         [reply] = self._client._tell_each([(*self.park_command(seconds), *body)], ANSWER_TIME)
         is_parked = self.note_parked(reply)
         self._is_saved |= is_parked
