@@ -140,15 +140,15 @@ describe('batches', { concurrency: 4 }, () => {
   });
 
   test('tasks that are kept leave only so many keys', async (t) => {
-    const { app, proxy, step, work } = await startProxied(t);
+    const { app, client, step, work } = await start(t);
+    const memoryOfBatch = async (size) => {
+      const before = await info(client, 'used_memory_keys');
+      await app.batch(times(size, () => step.call({}, { keep: 60 })), step.call({})).then((batch) => batch.result());
+      return await info(client, 'used_memory_keys') - before;
+    };
     work();
-    await app.batch(times(2001, () => step.call({}, { keep: 60 })), step.call({})).then((batch) => batch.result());
-    assert.equal(proxy.lines(/^ADDJOB .* FOR 60 /).length, 2001);
-    await until('a task reserves no key', async () => {
-      const batch = await app.batch([step.call({})], step.call({}));
-      await batch.result();
-      return !proxy.lines(/^ADDJOB /).find((line) => line.includes(`${batch.id}:0`)).includes(' FOR ');
-    });
+    assert.ok(await memoryOfBatch(2001) > 200_000);
+    await until('the tasks reserve no keys', async () => await memoryOfBatch(50) < 1000);
   });
 
   test('a repeated step adds nothing twice', async (t) => {
