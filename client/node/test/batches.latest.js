@@ -147,7 +147,7 @@ describe('batches', { concurrency: 4 }, () => {
       return await info(client, 'used_memory_keys') - before;
     };
     work();
-    assert.ok(await memoryOfBatch(2001) > 200_000);
+    assert.ok(await memoryOfBatch(2001) > 200000);
     await until('the tasks reserve no keys', async () => await memoryOfBatch(50) < 1000);
   });
 
