@@ -36,7 +36,7 @@ type Counts struct {
 // Batch runs up to [MaxBatch] tasks, and then one more, which finds their [Counts] in [Current]. A task that fails is retried first.
 //
 // The batch is one job, which a worker of the final task's queue follows in the background. The options of that job can be [Queue], [Delay],
-// [At], [Priority] and [Unique]. Its priority is also that of the tasks that have none. The tasks themselves cannot have keys.
+// [At], [Priority], [Unique] and [CleanUp]. Its priority is also that of the tasks that have none. The tasks themselves cannot have keys.
 func (a *App) Batch(ctx context.Context, tasks []Call, then Call, options ...Option) (*BatchHandle, error) {
 	if len(tasks) > MaxBatch {
 		return nil, fmt.Errorf("disqo: a batch takes at most %d tasks, not %d: let each task handle several items", MaxBatch, len(tasks))
@@ -59,6 +59,7 @@ func (a *App) Batch(ctx context.Context, tasks []Call, then Call, options ...Opt
 	if err != nil {
 		return nil, err
 	}
+	state.CleanUp = o.cleanUp
 	o.Priority = state.prioritize(o.Priority, o.queue)
 	o.Keep = max(seconds(batchKeep), link.QueueKeep(ctx, a.Client, o.queue))
 	body, err := state.body()
@@ -109,10 +110,10 @@ func (o jobOptions) check() error {
 }
 
 func batchOptions(queue string, given []Option) (options, error) {
-	o, err := options{queue: queue}.with(given)
+	o, err := options{queue: queue, ofBatch: true}.with(given)
 	allowed := jobOptions{Delay: o.Delay, At: o.At, Priority: o.Priority}
 	if o.jobOptions != allowed || o.replace || o.catchUp {
-		err = cmp.Or(err, errors.New("disqo: a batch takes only Queue, Delay, At, Priority and Unique: give other options to its tasks"))
+		err = cmp.Or(err, errors.New("disqo: a batch takes only Queue, Delay, At, Priority, Unique and CleanUp: give other options to its tasks"))
 	}
 	o.Retry = seconds(batchRetry)
 	o.MaxTries = batchTries

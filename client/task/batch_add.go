@@ -94,7 +94,7 @@ func (b *followed) noteAdded(p part, queue queueDefaults, ids []string, errs []e
 			continue
 		}
 		b.state.Waiting = append(b.state.Waiting, id)
-		if p.Options.Keep == 0 && queue.keep == 0 {
+		if b.state.CleanUp && p.Options.Keep == 0 && queue.keep == 0 {
 			b.unkept[id] = true
 		}
 		if !b.refused[p.Queue] {

@@ -22,6 +22,7 @@ type batchState struct {
 	Waiting []string `json:"waiting"`          // IDs that are not yet counted
 	Failed  []string `json:"failed,omitempty"` // IDs of the first dead tasks
 	Error   string   `json:"error,omitempty"`  // a refusal that the next delivery must report
+	CleanUp bool     `json:"clean_up,omitempty"`
 }
 
 // part has consecutive tasks with the same queue and options.

@@ -16,6 +16,8 @@ type options struct {
 	timeLimit time.Duration
 	strict    bool
 	catchUp   bool
+	cleanUp   bool
+	ofBatch   bool // they are for the job of a batch
 	jobOptions
 	keyOptions
 }
@@ -56,6 +58,9 @@ func Strict() Option { return func(o *options) { o.strict = true } }
 
 // CatchUp lets a schedule add one job for the runs that it has missed while no node was up. It is for [Task.Periodic] and [Task.Schedule] only.
 func CatchUp() Option { return func(o *options) { o.catchUp = true } }
+
+// CleanUp lets a batch delete its successful tasks when it ends, unless they have a result or a Keep. It is for [App.Batch] only.
+func CleanUp() Option { return func(o *options) { o.cleanUp = true } }
 
 // Delay runs the task after this time.
 func Delay(d time.Duration) Option {
@@ -127,6 +132,8 @@ func (o options) with(more []Option) (options, error) {
 		o = changed
 	}
 	switch {
+	case o.cleanUp && !o.ofBatch:
+		return o, errors.New("disqo: CleanUp is for a batch: give it only to Batch")
 	case o.timeLimit != limit:
 		return o, errors.New("disqo: only the worker knows a TimeLimit: give it to task.New")
 	case o.strict != strict:

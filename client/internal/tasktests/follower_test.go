@@ -132,7 +132,7 @@ func TestFinishedBatchDeletesItsTasks(t *testing.T) {
 	s.countRuns(notify)
 	s.follow(s.App)
 	observer := servertest.Dial(t, s.broker.Addr)
-	b := s.batch(calls(600, besideBatch))
+	b := s.batch(calls(600, besideBatch), task.CleanUp())
 	require.Equal(t, task.Counts{Total: 600, Done: 600}, s.wait(b))
 	s.until("only the batch is left", func() bool { return observer.InfoNumber("finished_jobs") == 1 })
 	id, err := s.Client.Add(t.Context(), "default", []byte(`{"task":"notify"}`), client.Unique(b.ID+":599", 0), client.Delay(time.Hour))
@@ -141,11 +141,24 @@ func TestFinishedBatchDeletesItsTasks(t *testing.T) {
 	require.Less(t, observer.InfoNumber("used_memory_keys"), 600*len(b.ID))
 }
 
+func TestBatchDeletesNothingUnlessAsked(t *testing.T) {
+	s := newShop(t)
+	b := s.batch(calls(1))
+	f := s.follow(s.App)
+	ids := s.added(b, 1)
+	s.onEach("ACKJOB", ids)
+	s.wait(b)
+	f.stop()
+	require.Equal(t, task.StateDone, s.state(s.Handle(ids[0])))
+	_, err := resize.Enqueue(t.Context(), s.App, item{}, task.CleanUp())
+	require.ErrorContains(t, err, "CleanUp is for a batch")
+}
+
 func TestFinishedBatchKeepsWhatOthersMayRead(t *testing.T) {
 	s := newShop(t)
 	s.countRuns(notify)
 	s.do("QSET", "kept", "KEEP", 60)
-	b := s.batch(slices.Concat(calls(3), calls(1, task.Keep(time.Hour)), calls(1, task.Queue("kept"))))
+	b := s.batch(slices.Concat(calls(3), calls(1, task.Keep(time.Hour)), calls(1, task.Queue("kept"))), task.CleanUp())
 	f := s.follow(s.App)
 	ids := s.added(b, 5)
 	s.do("ACKJOB", ids[1], "RESULT", "")

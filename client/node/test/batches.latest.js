@@ -131,12 +131,20 @@ describe('batches', { concurrency: 4 }, () => {
     const answer = app.task('answer', () => 42, { queue: 'q' });
     await client.execute('QSET', 'kept', 'KEEP', 60);
     const calls = [answer.call({}), step.call({}, { keep: 60 }), step.call({}, { queue: 'kept' }), ...times(600, () => step.call({}))];
-    const batch = await app.batch(calls, step.call({}, { queue: 'idle' }));
+    const batch = await app.batch(calls, step.call({}, { queue: 'idle' }), { cleanUp: true });
     work({ queues: ['idle', 'q', 'kept'] });
     assert.deepEqual(await batch.result(), allDone(603));
     await until('the batch and three tasks are left', async () => await info(client, 'finished_jobs') === 4);
     assert.ok(await info(client, 'used_memory_keys') < 4096);
     assert.deepEqual([await batch.progress(), await batch.cancel()], [allDone(603), false]);
+  });
+
+  test('a batch deletes nothing unless it is asked to', async (t) => {
+    const { app, client, step, work } = await start(t);
+    const worker = work();
+    await app.batch(times(5, () => step.call({})), step.call({})).then((batch) => batch.result());
+    await worker.stop();
+    assert.equal(await info(client, 'finished_jobs'), 6);
   });
 
   test('tasks that are kept leave only so many keys', async (t) => {

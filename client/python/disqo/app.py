@@ -15,7 +15,8 @@ from ._connections.durations import Duration
 from ._tasks.batch_state import KEEP_TIME, TASKS_MAX, State, parts_of, write_state
 from ._tasks.function import Function
 from ._tasks.offload import in_thread
-from ._tasks.options import KEY_OPTIONS, Options, changed, check_duration, check_name, check_together, for_now
+from ._tasks.options import (KEY_OPTIONS, Options, changed, check_duration, check_flag, check_name, check_together,
+                             for_now)
 from ._tasks.outbox import USUAL_TABLE, check_table
 from ._tasks.queue_settings import words_of
 from ._tasks.registry import Middleware, Registry
@@ -213,12 +214,13 @@ class App:
     def batch(
         self, calls: Iterable[Call], *, then: Call, queue: Optional[str] = None, delay: Optional[Duration] = None,
         at: Optional[datetime] = None, unique: Optional[str] = None, unique_for: Optional[Duration] = None,
-        priority: Optional[int] = None,
+        priority: Optional[int] = None, clean_up: bool = False,
     ) -> BatchHandle:
         """Enqueue up to 10,000 tasks, and a final task that runs when all of them have ended.
 
         The options are for the batch's own job. Its default queue is that of the final task.
         priority is also the default for its tasks and the final one.
+        clean_up deletes the successful tasks when the batch ends, unless they have a result or a keep.
         """
         options = for_now(changed(_BATCH_OPTIONS, delay=delay, at=at, unique=unique, unique_for=unique_for))
         urgency = changed({}, priority=priority)
@@ -234,7 +236,8 @@ class App:
         if then._has_result:
             then = dataclasses.replace(then, _options=keeping_result(self._registry, then._queue, then._options, "add"))
         encode = functools.partial(self._encode, urgency)
-        state = State(len(tasks), parts=parts_of(map(encode, tasks)), then=parts_of([encode(then)])[0])
+        state = State(len(tasks), parts=parts_of(map(encode, tasks)), then=parts_of([encode(then)])[0],
+                      clean_up=check_flag("clean_up", clean_up))
         options = changed(options, priority=state.priority_in(queue, priority))
         body = write_state(state, {})
         try:
@@ -248,11 +251,12 @@ class App:
     async def batch_async(
         self, calls: Iterable[Call], *, then: Call, queue: Optional[str] = None, delay: Optional[Duration] = None,
         at: Optional[datetime] = None, unique: Optional[str] = None, unique_for: Optional[Duration] = None,
-        priority: Optional[int] = None,
+        priority: Optional[int] = None, clean_up: bool = False,
     ) -> BatchHandle:
         """Enqueue a batch without blocking the event loop. Another thread iterates over calls."""
         return await in_thread(lambda: self.batch(
-            calls, then=then, queue=queue, delay=delay, at=at, unique=unique, unique_for=unique_for, priority=priority))
+            calls, then=then, queue=queue, delay=delay, at=at, unique=unique, unique_for=unique_for, priority=priority,
+            clean_up=clean_up))
 
     def _encode(self, defaults: Options, call: Call) -> Tuple[str, Options, bytes]:
         body = self._registry.send(call._name, call._values, call._args, bytes)

@@ -208,9 +208,15 @@ def test_finished_batch_keeps_only_what_was_asked_for(album: Album) -> None:
     calls = [album.resize.call(i) for i in range(600)]
     calls += [measure.call(), album.resize.using(keep=60).call(1), album.resize.using(queue="archive").call(1)]
     with serving(album.app, ["final", "images", "archive"]):
-        assert album.app.batch(calls, then=album.notify.call()).result(60) == Counts(603, 603, 0, 0)
+        assert album.app.batch(calls, then=album.notify.call(), clean_up=True).result(60) == Counts(603, 603, 0, 0)
         until(lambda: album.broker.run("INFO")["finished_jobs"] == 4, "only three tasks and the batch stay")
     assert album.broker.run("INFO")["used_memory_keys"] < 2000
+
+
+def test_batch_deletes_nothing_unless_asked(album: Album) -> None:
+    with serving(album.app):
+        album.batch(range(5)).result(60)
+    assert album.broker.run("INFO")["finished_jobs"] == 6
 
 
 def test_kept_tasks_of_many_batches_leave_few_keys(album: Album, monkeypatch: pytest.MonkeyPatch) -> None:
@@ -230,7 +236,7 @@ def test_kept_tasks_of_many_batches_leave_few_keys(album: Album, monkeypatch: py
 def test_finished_tasks_are_deleted_at_all_nodes(cluster: List[Broker]) -> None:
     album = Album(cluster[0])
     with serving(album.app):
-        assert album.batch(range(20)).result(60) == Counts(20, 20, 0, 0)
+        assert album.batch(range(20), clean_up=True).result(60) == Counts(20, 20, 0, 0)
         until(lambda: [node.run("INFO")["finished_jobs"] for node in cluster] == [1] * 3, "only the batch stays")
 
 

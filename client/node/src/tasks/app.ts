@@ -1,4 +1,4 @@
-import { callable, checkOptions, must, timerSpan, word } from '../checks';
+import { callable, checkOptions, flag, must, timerSpan, word } from '../checks';
 import { Client } from '../client';
 import type { Job, WorkerJob } from '../job';
 import { labelOf, printable } from '../log';
@@ -150,14 +150,15 @@ export class App {
     }
     calls.forEach((call) => aCall(call, 'each task of a batch'));
     aCall(then, 'the final task of a batch');
-    checkOptions(options, BATCH_CHECKS);
-    const target = override({ queue: then.target.queue, options: BATCH_OPTIONS }, options);
+    checkOptions(options, { ...BATCH_CHECKS, cleanUp: flag });
+    const { cleanUp, ...ofJob } = options;
+    const target = override({ queue: then.target.queue, options: BATCH_OPTIONS }, ofJob);
     const parts: Part[] = [];
     for (const [number, call] of calls.entries()) {
       appendPart(parts, await this.send(call, (body) => partOf(call.target, number, body, options.priority)));
     }
     const last = await this.send(then, (body) => partOf(then.target, 0, body, options.priority));
-    const state = { total: calls.length, done: 0, dead: 0, unknown: 0, changed: 0, then: last, parts, waiting: [], failed: [] };
+    const state = { total: calls.length, done: 0, dead: 0, unknown: 0, changed: 0, then: last, parts, waiting: [], failed: [], cleanUp };
     const keep = Math.max(KEEP_TIME, await this.backend.queueKeep(target.queue) ?? 0);
     const delay = options.at ? Math.max(0, (options.at.getTime() - Date.now()) / 1000) : options.delay ?? 0;
     const jobOptions = { ...target.options, keep, ttl: delay + BATCH_TTL, priority: priorityOf(target, [...parts, last]) };

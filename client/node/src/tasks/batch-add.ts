@@ -22,7 +22,7 @@ interface Share {
 
 /** A step may be repeated with an earlier state, because the keys return the same IDs. A pass is a series of steps. */
 export class Adder {
-  /** The IDs of the tasks that it has added, if neither they nor their queues have a KEEP of their own. */
+  /** The IDs of the tasks that it has added for a batch with `cleanUp`, if neither they nor their queues have a KEEP of their own. */
   readonly unkept = new Set<string>();
   private readonly skipped = new Set<string>(); // queues that have refused a task in this pass
   private readonly doubtful = new Set<string>(); // queues that have refused a task in their last step
@@ -105,7 +105,7 @@ export class Adder {
 
   /** Takes the answers for the first tasks of a part. It returns the tasks that remain, as parts of consecutive ones. */
   private record(part: Part, answers: readonly Answer[], settings: Fields | undefined): Part[] {
-    const isUnkept = !part.options?.keep && settings !== undefined && numberOf(settings, 'keep') === 0;
+    const isUnkept = this.state.cleanUp && !part.options?.keep && settings !== undefined && numberOf(settings, 'keep') === 0;
     const rest: Part[] = [];
     part.bodies.forEach((body, n) => {
       if (answers[n] instanceof Error) {

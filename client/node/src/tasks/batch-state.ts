@@ -43,6 +43,7 @@ export interface State extends Counts {
   waiting: string[];
   failed: string[];
   error?: string;
+  cleanUp?: boolean;
 }
 
 /** `priority` is that of the batch. */
@@ -101,7 +102,9 @@ export function remaining(state: State): number {
 }
 
 export function writeState(state: State): string {
-  return writeBody({ task: BATCH_TASK, args: { ...state, failed: state.failed.length > 0 ? state.failed : undefined }, headers: {} });
+  const { cleanUp, ...rest } = state;
+  const args = { ...rest, failed: state.failed.length > 0 ? state.failed : undefined, clean_up: cleanUp || undefined };
+  return writeBody({ task: BATCH_TASK, args, headers: {} });
 }
 
 function isPart(value: unknown): value is Part {
@@ -117,7 +120,7 @@ export function readState(args: Record<string, unknown>): State {
   if (counts && isPart(then) && then.bodies.length === 1 && Array.isArray(parts) && parts.every(isPart) && isTexts(waiting)) {
     const failed = isTexts(args.failed) ? args.failed : [];
     const error = typeof args.error === 'string' && args.error !== '' ? args.error : undefined;
-    const state = { ...counts, changed: Number(args.changed ?? 0), then, parts, waiting, failed, error };
+    const state = { ...counts, changed: Number(args.changed ?? 0), then, parts, waiting, failed, error, cleanUp: args.clean_up === true };
     if (state.done + state.dead + state.unknown + remaining(state) === state.total) {
       return state;
     }

@@ -27,8 +27,11 @@ export interface PeriodicOptions extends EnqueueOptions {
   catchUp?: boolean;
 }
 
-/** The options of a batch's own job. Its default queue is that of the final task. `priority` is also the default for all its tasks. */
-export type BatchOptions = Pick<EnqueueOptions, 'queue' | 'delay' | 'at' | 'unique' | 'uniqueFor' | 'priority'>;
+/**
+ * The options of a batch's own job. Its default queue is that of the final task. `priority` is also the default for all its tasks.
+ * `cleanUp` deletes the successful tasks when the batch ends, unless they have a result or a `keep`.
+ */
+export type BatchOptions = Pick<EnqueueOptions & { cleanUp?: boolean }, 'queue' | 'delay' | 'at' | 'unique' | 'uniqueFor' | 'priority' | 'cleanUp'>;
 
 /** @internal Where and how a job is added. */
 export interface Target {

@@ -29,7 +29,7 @@ class Adder:
     """Adds the tasks of one batch. A pass ends when each queue has all its tasks, or has refused one."""
 
     def __init__(self, client: Client, keys: KeyBudget, batch: str, state: State) -> None:
-        self.unkept: Set[str] = set()  # the tasks that have KEEP only so that they can be counted
+        self.unkept: Set[str] = set()  # with clean_up, the tasks that have KEEP only so that they can be counted
         self.errors: List[Exception] = []  # of this pass; one for each queue
         self._client = client
         self._keys = keys
@@ -62,7 +62,7 @@ class Adder:
             if not isinstance(reply, Exception):
                 added.add(number)
                 self._state.waiting.append(reply.decode())
-                if not is_kept:
+                if self._state.clean_up and not is_kept:
                     self.unkept.add(reply.decode())
             elif queue not in self._skipped:
                 self._skipped.add(queue)

@@ -16,6 +16,7 @@ KEEP_TIME = 86400  # seconds for which the broker keeps a finished batch, and at
 USUAL_PRIORITY = 1024
 FAILED_MAX = 1000  # ids
 
+_OPTIONAL = ("failed", "error", "clean_up")
 _JOB_OPTIONS = ("delay", "at", "retry", "ttl", "keep", "priority", "maxtries", "backoff", "group")
 
 
@@ -47,6 +48,7 @@ class State:
     waiting: List[str] = field(default_factory=list)
     failed: List[str] = field(default_factory=list)
     error: str = ""
+    clean_up: bool = False
 
     def counts(self) -> Counts:
         """Return the counts so far."""
@@ -93,7 +95,7 @@ def parts_of(tasks: Iterable[Tuple[str, Options, bytes]]) -> List[Part]:
 
 def write_state(state: State, headers: Dict[str, str]) -> bytes:
     """Return the body of a batch's job."""
-    args = {name: value for name, value in _STATE.encode(state).items() if value or name not in ("failed", "error")}
+    args = {name: value for name, value in _STATE.encode(state).items() if value or name not in _OPTIONAL}
     return write_body(BATCH_TASK, args, headers)
 
 
