@@ -54,6 +54,9 @@ func run(ctx context.Context, args []string, stdout, stderr io.Writer) (exitCode
 	default:
 		if err := serve(ctx, o, slog.New(slog.NewTextHandler(stderr, nil))); err != nil && ctx.Err() == nil {
 			fmt.Fprintln(stderr, "disqo-outbox:", err)
+			if errors.Is(err, table.ErrMalformed) {
+				return wrongUsage
+			}
 			return cannotStart
 		}
 	}
@@ -62,7 +65,7 @@ func run(ctx context.Context, args []string, stdout, stderr io.Writer) (exitCode
 
 // serve returns an error only if the relay cannot start.
 func serve(ctx context.Context, o options, log *slog.Logger) error {
-	outbox, err := table.Open(ctx, o.location)
+	outbox, err := table.Open(ctx, o.location, log)
 	if err != nil {
 		return err
 	}

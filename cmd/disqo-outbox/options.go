@@ -48,7 +48,7 @@ func parseOptions(args []string, help io.Writer) (o options, err error) {
 	name := f.String("table", "disqo_outbox", "the table's `name` (default: disqo_outbox)")
 	f.Func("to", "`host:port` of a node, several with commas, or a URL with disqo:// (default: "+broker.DefaultAddr+")", login.SetAddr)
 	f.DurationVar(&o.keyTime, "key-time", 10*time.Minute, "a killed relay causes no duplicate if a relay goes on within this `time` (default: 10m)")
-	f.StringVar(&o.http, "http", "", "serve /healthz and /metrics at this `host:port`")
+	f.StringVar(&o.http, "http", "", "serve /healthz, /readyz and /metrics at this `host:port`")
 	f.BoolVar(&o.schema, "schema", false, "print the SQL that creates the tables, without connecting")
 	f.BoolVar(&o.version, "version", false, "print the version")
 	f.BoolVar(&o.noDiscovery, "no-discovery", false, "use only the nodes in --to, for example behind a load balancer")

@@ -15,10 +15,7 @@ import (
 const httpTime = 15 * time.Second
 
 // monitor answers the health check and Prometheus.
-type monitor struct {
-	relay *relay.Relay
-	turn  sync.Mutex // requests share one connection, and leave the others to the relay
-}
+type monitor struct{ relay *relay.Relay }
 
 // serveStatus listens until stop is called.
 func serveStatus(addr string, r *relay.Relay) (stop func(), err error) {
@@ -28,7 +25,8 @@ func serveStatus(addr string, r *relay.Relay) (stop func(), err error) {
 	}
 	m := &monitor{relay: r}
 	routes := http.NewServeMux()
-	routes.HandleFunc("GET /healthz", m.health)
+	routes.HandleFunc("GET /healthz", m.health(http.StatusOK))
+	routes.HandleFunc("GET /readyz", m.health(http.StatusServiceUnavailable))
 	routes.HandleFunc("GET /metrics", m.metrics)
 	server := &http.Server{Handler: routes, ReadTimeout: httpTime, WriteTimeout: httpTime}
 	var serving sync.WaitGroup
@@ -40,27 +38,32 @@ func serveStatus(addr string, r *relay.Relay) (stop func(), err error) {
 	}, nil
 }
 
-func (m *monitor) status(r *http.Request) (table.Status, error) {
-	m.turn.Lock()
-	defer m.turn.Unlock()
-	return m.relay.Table.Status(r.Context())
-}
-
-func (m *monitor) health(w http.ResponseWriter, r *http.Request) {
-	status, err := m.status(r)
-	if err != nil {
-		http.Error(w, "cannot read the outbox; see the relay's log", http.StatusServiceUnavailable)
-		return
+// health returns a handler that answers with the given code while the relay reaches no node.
+func (m *monitor) health(withoutNode int) http.HandlerFunc {
+	return func(w http.ResponseWriter, r *http.Request) {
+		var status table.Status
+		err := m.relay.DatabaseFault()
+		if err == nil {
+			status, err = m.relay.Table.Status(r.Context())
+		}
+		if err != nil {
+			http.Error(w, "cannot read the outbox, or cannot change it: "+err.Error(), http.StatusServiceUnavailable)
+			return
+		}
+		w.Header().Set("Content-Type", "application/json")
+		if err := m.relay.NodeFault(); err != nil {
+			status.Problem = "this relay reaches no node of the broker: " + err.Error()
+			w.WriteHeader(withoutNode)
+		}
+		_ = json.NewEncoder(w).Encode(struct {
+			Active bool `json:"active"`
+			table.Status
+		}{m.relay.Active(), status})
 	}
-	w.Header().Set("Content-Type", "application/json")
-	_ = json.NewEncoder(w).Encode(struct {
-		Active bool `json:"active"`
-		table.Status
-	}{m.relay.Active(), status})
 }
 
 func (m *monitor) metrics(w http.ResponseWriter, r *http.Request) {
-	status, err := m.status(r)
+	status, err := m.relay.Table.Status(r.Context())
 	w.Header().Set("Content-Type", "text/plain; version=0.0.4; charset=utf-8")
 	write := func(name, kind, help string, value any) {
 		fmt.Fprintf(w, "# HELP disqo_outbox_%[1]s %[2]s\n# TYPE disqo_outbox_%[1]s %[3]s\ndisqo_outbox_%[1]s %[4]v\n", name, help, kind, value)

@@ -1,4 +1,4 @@
-// Package relay turns the committed rows of an outbox into jobs. Start with relay.go, and then read sweep.go and send.go.
+// Package relay turns the committed rows of an outbox into jobs. Start with relay.go, and then read sweep.go, send.go and search.go.
 //
 // A row is deleted only after its job is confirmed, and its ADDJOB has a key that is derived from the row. So a relay may be killed at any
 // point: the next one repeats the command, and the broker adds no second job while the key is reserved. The lease only keeps the order
@@ -6,7 +6,9 @@
 package relay
 
 import (
+	"cmp"
 	"context"
+	"errors"
 	"log/slog"
 	"sync"
 	"sync/atomic"
@@ -32,10 +34,19 @@ type Relay struct {
 	lease lease
 	sent  atomic.Int64
 
+	nodeFault, leaseFault, rowsFault outcome
+
 	// Only Run's own goroutine uses these.
-	held      map[string]time.Time // queues that have refused a row, and when they are tried again
-	confirmed []table.Row          // those that are not yet deleted
+	held      map[scope]time.Time // what has been refused, and when it is tried again
+	searches  map[string]*search  // by queue
+	confirmed []table.Row         // those that are not yet deleted
 }
+
+// DatabaseFault returns why this relay cannot work with the database, or nil.
+func (r *Relay) DatabaseFault() error { return cmp.Or(r.rowsFault.get(nil), r.leaseFault.get(nil)) }
+
+// NodeFault returns why this relay reaches no node, or nil.
+func (r *Relay) NodeFault() error { return r.nodeFault.get(errors.New("none has answered yet")) }
 
 // Active reports whether this relay has the lease. Otherwise it stands by.
 func (r *Relay) Active() bool { return time.Now().Before(r.lease.end()) }
@@ -47,7 +58,7 @@ func (r *Relay) Sent() int64 { return r.sent.Load() }
 func (r *Relay) Run(ctx context.Context) {
 	working, cancel := context.WithCancel(context.WithoutCancel(ctx))
 	var keeper sync.WaitGroup
-	keeper.Go(func() { r.lease.keep(working, r.Table, r.Log) })
+	keeper.Go(func() { r.keepLease(working) })
 	keeper.Go(func() {
 		<-ctx.Done()
 		pause(working, stopTime)
@@ -56,20 +67,26 @@ func (r *Relay) Run(ctx context.Context) {
 	defer keeper.Wait()
 	defer cancel()
 
-	r.held = map[string]time.Time{}
-	failing := false
+	r.held = map[scope]time.Time{}
+	r.searches = map[string]*search{}
+	failure := "" // the last one in the log
 	for ctx.Err() == nil {
 		before := r.Sent()
 		err := r.deleteConfirmed(working)
 		if err == nil && r.Active() {
 			err = r.sweep(working, ctx.Done())
 		}
-		if err != nil && !failing {
-			r.Log.Error("the database fails; trying again", "error", err)
-		} else if err == nil && failing && r.Active() {
-			r.Log.Info("the database works again")
+		r.rowsFault.set(err)
+		if err != nil && len(r.confirmed) == 0 { // another relay would send those again
+			r.lease.hinder()
 		}
-		failing = err != nil || failing && !r.Active()
+		if err != nil && gist(err) != failure {
+			r.Log.Error("the database fails; trying again", "error", err)
+			failure = gist(err)
+		} else if err == nil && failure != "" && r.Active() {
+			r.Log.Info("the database works again")
+			failure = ""
+		}
 		if err != nil {
 			pause(ctx, errorPause)
 		} else if r.Sent() == before {

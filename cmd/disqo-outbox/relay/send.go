@@ -14,7 +14,7 @@ import (
 )
 
 const (
-	holdTime = time.Second            // after which a queue that has taken nothing is tried again
+	holdTime = time.Second            // after which a queue or group that has taken nothing is tried again
 	pageTime = 100 * time.Millisecond // after which the rest of a page waits for the next sweep, so that a long group holds up no other queue
 	errorMax = 1000                   // bytes
 )
@@ -28,53 +28,33 @@ type problem struct {
 // sending is the progress of one page.
 type sending struct {
 	*Relay
-	taking   map[string]bool
+	waiting  waiting
+	taking   map[scope]bool
 	problems map[problem][]table.Row
 }
 
-// send adds the jobs of some rows, and deletes those that are confirmed. Each other row has failed, or its queue is held for the rest of
-// the sweep.
-func (r *Relay) send(ctx context.Context, rows []table.Row) error {
-	s := sending{Relay: r, taking: map[string]bool{}, problems: map[problem][]table.Row{}}
+// send adds the jobs of some rows, and deletes those that are confirmed. Each other row has failed or is added to w, or its queue is held
+// for the rest of the sweep.
+func (r *Relay) send(ctx context.Context, rows []table.Row, w waiting) error {
+	s := sending{Relay: r, waiting: w, taking: map[scope]bool{}, problems: map[problem][]table.Row{}}
 	for began := time.Now(); len(rows) > 0 && time.Since(began) < pageTime && r.Active(); {
 		var round []table.Row
 		round, rows = nextRound(rows)
 		s.sendRound(ctx, round)
-		rows = slices.DeleteFunc(rows, func(row table.Row) bool { return !r.held[row.Queue].IsZero() })
+		rows = slices.DeleteFunc(rows, func(row table.Row) bool { return r.mustWait(row.Entry, w, false) })
 	}
 	for _, row := range rows {
-		r.held[row.Queue] = time.Now()
+		r.held[scope{queue: row.Entry.Queue}] = time.Now()
 	}
 	if err := r.deleteConfirmed(ctx); err != nil {
 		return err
 	}
 	for p, rows := range s.problems {
-		if err := r.Table.NoteError(ctx, rows, p.text, p.failed); err != nil {
+		if err := r.record(ctx, p, rows); err != nil {
 			return err
 		}
-		s.report(p, rows)
 	}
 	return nil
-}
-
-// lane has rows that must become jobs in their order: those of one group, or with one key.
-type lane struct{ queue, group, key string }
-
-// nextRound takes the first row of each lane. If two of them shared a round trip, the first could be refused and the second added.
-func nextRound(rows []table.Row) (round, later []table.Row) {
-	taken := map[lane]bool{}
-	for _, row := range rows {
-		group := lane{queue: row.Queue, group: row.Group}
-		key := lane{queue: row.Queue, key: row.Key}
-		if taken[group] || taken[key] {
-			later = append(later, row)
-		} else {
-			round = append(round, row)
-		}
-		taken[group] = row.Group != ""
-		taken[key] = row.Key != ""
-	}
-	return round, later
 }
 
 func (s *sending) sendRound(ctx context.Context, round []table.Row) {
@@ -96,12 +76,13 @@ func (s *sending) sendRound(ctx context.Context, round []table.Row) {
 	for i, row := range rows {
 		switch err := errs[i]; {
 		case err == nil:
-			s.taking[row.Queue] = true
+			s.taking[scope{queue: row.Entry.Queue}] = true
+			s.taking[groupOf(row.Entry)] = true
 			s.confirmed = append(s.confirmed, table.Row{ID: row.ID, Token: row.Token})
 			s.sent.Add(1)
 		case isFinal(err) && connected:
 			s.note(row, err, true)
-		case s.held[row.Queue].IsZero():
+		default:
 			s.hold(row, err)
 		}
 	}
@@ -113,30 +94,57 @@ func (s *sending) isConnected(ctx context.Context) bool {
 	return err == nil
 }
 
-// hold stops sending a row's queue for a while. Only its first row gets the error.
+// hold stops sending a row's group or queue for a while. Only its first row gets the error.
 func (s *sending) hold(row table.Row, err error) {
-	s.held[row.Queue] = time.Now()
-	if !s.taking[row.Queue] {
-		s.held[row.Queue] = time.Now().Add(holdTime)
+	s.waiting.add(row.Entry)
+	refused := scope{queue: row.Entry.Queue}
+	switch {
+	case begins(err, "MAXLEN the group "):
+		refused = groupOf(row.Entry)
+		s.keepSearching(row.Entry.Queue)
+	case !begins(err, "MAXLEN ") && !begins(err, "PAUSED "):
+		s.lease.hinder()
+	}
+	if s.isHeld(refused) {
+		return
+	}
+	s.held[refused] = time.Now()
+	if !s.taking[refused] {
+		s.held[refused] = time.Now().Add(holdTime)
 		s.note(row, err, false)
 	}
 }
 
 func (s *sending) note(row table.Row, err error, failed bool) {
-	text := strings.NewReplacer("\x00", "", "\n", "; ").Replace(err.Error())
-	text = strings.ToValidUTF8(text[:min(len(text), errorMax)], "")
-	if failed || text != row.Error {
+	if text := errorText(err); failed || text != row.Error {
 		p := problem{text, failed}
 		s.problems[p] = append(s.problems[p], row)
 	}
 }
 
-func (s *sending) report(p problem, rows []table.Row) {
-	if p.failed {
-		s.Log.Error("rows have failed, and stay in the table", "rows", len(rows), "id", rows[0].ID, "queue", rows[0].Queue, "error", p.text)
-	} else {
-		s.Log.Warn("the rows of a queue wait until the broker takes them", "queue", rows[0].Queue, "queues", len(rows), "error", p.text)
+// errorText returns a line that the database can store.
+func errorText(err error) string {
+	text := strings.NewReplacer("\x00", "", "\n", "; ").Replace(err.Error())
+	return strings.ToValidUTF8(text[:min(len(text), errorMax)], "")
+}
+
+// record writes a problem into its rows and into the log.
+func (r *Relay) record(ctx context.Context, p problem, rows []table.Row) error {
+	if err := r.Table.NoteError(ctx, rows, p.text, p.failed); err != nil {
+		return err
 	}
+	if p.failed {
+		r.Log.Error("rows have failed, and stay in the table", "rows", len(rows), "id", rows[0].ID, "queue", rows[0].Queue, "error", p.text)
+	} else {
+		r.Log.Warn("the rows of a queue wait until the broker takes them", "queue", rows[0].Queue, "group", rows[0].Group, "queues", len(rows), "error", p.text)
+	}
+	return nil
+}
+
+// begins reports whether an error is a reply of the broker with these first words.
+func begins(err error, words string) bool {
+	reply, ok := errors.AsType[redis.Error](err)
+	return ok && strings.HasPrefix(reply.Error(), words)
 }
 
 // isFinal reports whether the broker has refused the row itself. A missing right or an old node is a matter of the cluster.

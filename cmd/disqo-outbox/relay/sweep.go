@@ -12,7 +12,6 @@ import (
 
 const (
 	pageRows    = 500
-	pageBytes   = 8 << 20                // of bodies; a larger row is sent alone
 	backlogTime = 250 * time.Millisecond // after which a sweep leaves the backlogs, so that other queues get their turn
 )
 
@@ -32,7 +31,8 @@ type sweep struct {
 }
 
 func (r *Relay) sweep(ctx context.Context, stopping <-chan struct{}) error {
-	maps.DeleteFunc(r.held, func(_ string, until time.Time) bool { return time.Now().After(until) })
+	maps.DeleteFunc(r.held, func(_ scope, until time.Time) bool { return time.Now().After(until) })
+	maps.DeleteFunc(r.searches, func(_ string, h *search) bool { return time.Now().After(h.until) })
 	lastID, found, err := r.Table.LastID(ctx)
 	if !found {
 		return err
@@ -42,7 +42,10 @@ func (r *Relay) sweep(ctx context.Context, stopping <-chan struct{}) error {
 	for began := time.Now(); err == nil && len(backlogs) > 0 && time.Since(began) < backlogTime && s.mayGoOn(); {
 		backlogs, err = s.continueFirst(ctx, backlogs)
 	}
-	return err
+	if err != nil {
+		return err
+	}
+	return s.continueSearches(ctx)
 }
 
 func (s sweep) mayGoOn() bool {
@@ -57,15 +60,16 @@ func (s sweep) mayGoOn() bool {
 // visitQueues sends the first rows of each queue. It returns how far it has got in those that may have more.
 func (s sweep) visitQueues(ctx context.Context) (backlogs []table.Position, err error) {
 	for after := (table.Position{ID: math.MinInt64}); s.mayGoOn(); {
-		page, more, err := s.list(ctx, after)
-		if len(page) == 0 || err != nil {
-			return backlogs, err
+		page, err := s.Table.List(ctx, after, pageRows)
+		if err != nil {
+			return nil, err
 		}
-		if err := s.sendPage(ctx, page); err != nil || !more {
+		page, more, err := s.sendPage(ctx, page, waiting{}, s.isOld)
+		if err != nil || !more {
 			return backlogs, err
 		}
 		last := page[len(page)-1]
-		if s.isOpen(last) {
+		if s.hasBacklog(last) {
 			backlogs = append(backlogs, last.Position)
 		}
 		after = table.Position{Queue: last.Queue, ID: math.MaxInt64}
@@ -75,54 +79,52 @@ func (s sweep) visitQueues(ctx context.Context) (backlogs []table.Position, err 
 
 // continueFirst sends a page of the first backlog, and puts that behind the others.
 func (s sweep) continueFirst(ctx context.Context, backlogs []table.Position) ([]table.Position, error) {
-	after := backlogs[0]
-	page, more, err := s.list(ctx, after)
-	if err != nil {
-		return nil, err
-	}
-	if end := slices.IndexFunc(page, func(e table.Entry) bool { return e.Queue != after.Queue }); end >= 0 {
-		page = page[:end]
-		more = false
-	}
-	err = s.sendPage(ctx, page)
-	if more && s.isOpen(page[len(page)-1]) {
+	page, more, err := s.continueQueue(ctx, backlogs[0], waiting{}, s.isOld)
+	if more && s.hasBacklog(page[len(page)-1]) {
 		backlogs = append(backlogs, page[len(page)-1].Position)
 	}
 	return backlogs[1:], err
 }
 
-// list returns the next page, and whether more rows may follow.
-func (s sweep) list(ctx context.Context, after table.Position) (page []table.Entry, more bool, err error) {
-	page, err = s.Table.List(ctx, after, pageRows)
+func (s sweep) isOld(e table.Entry) bool { return e.ID <= s.lastID }
+
+// hasBacklog reports whether this sweep may go on after a row. Behind rows that wait for their group, only a search may.
+func (s sweep) hasBacklog(last table.Entry) bool {
+	return s.isOld(last) && !s.isHeld(scope{queue: last.Queue}) && s.searches[last.Queue] == nil
+}
+
+// continueQueue is sendPage for the next rows of one queue.
+func (s sweep) continueQueue(ctx context.Context, after table.Position, w waiting, may func(table.Entry) bool) ([]table.Entry, bool, error) {
+	page, err := s.Table.List(ctx, after, pageRows)
+	if err != nil {
+		return nil, false, err
+	}
+	page = slices.DeleteFunc(page, func(e table.Entry) bool { return e.Queue != after.Queue })
+	return s.sendPage(ctx, page, w, may)
+}
+
+// sendPage sends the rows that may go and wait for no other. It returns those that it has looked at, and whether more may follow.
+func (s sweep) sendPage(ctx context.Context, page []table.Entry, w waiting, may func(table.Entry) bool) (_ []table.Entry, more bool, err error) {
+	more = len(page) == pageRows
+	var open []table.Entry
 	var bytes int64
 	for i, e := range page {
-		bytes += e.Size
-		if i > 0 && bytes > pageBytes {
-			return page[:i], true, err
+		if s.mustWait(e, w, !may(e)) {
+			continue
 		}
-	}
-	return page, len(page) == pageRows, err
-}
-
-// isOpen reports whether this sweep may send a row.
-func (s sweep) isOpen(e table.Entry) bool {
-	_, held := s.held[e.Queue]
-	return !held && e.ID <= s.lastID
-}
-
-func (s sweep) sendPage(ctx context.Context, page []table.Entry) error {
-	var ids []int64
-	for _, e := range page {
-		if s.isOpen(e) {
-			ids = append(ids, e.ID)
+		if bytes += e.Size; len(open) > 0 && bytes > table.PageBytes {
+			page = page[:i]
+			more = true
+			break
 		}
+		open = append(open, e)
 	}
-	if len(ids) == 0 {
-		return nil
+	if len(open) == 0 {
+		return page, more, nil
 	}
-	rows, err := s.Table.Read(ctx, ids)
-	if err != nil {
-		return err
+	rows, err := s.read(ctx, open)
+	if err == nil {
+		err = s.send(ctx, rows, w)
 	}
-	return s.send(ctx, rows)
+	return page, more, err
 }

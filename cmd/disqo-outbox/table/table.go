@@ -1,35 +1,29 @@
 package table
 
 import (
+	"cmp"
 	"context"
-	"database/sql"
 	"errors"
 	"fmt"
+	"log/slog"
 	"strconv"
 	"strings"
-	"time"
-)
-
-const (
-	statementTime  = 10 * time.Second
-	connectionsMax = 3 // for the rows, the lease and the status
 )
 
 // Table is an outbox. It is safe for concurrent use.
 type Table struct {
 	Location
-	db *sql.DB
+	rows, lease, status session
 }
 
 // Open connects to the database, and makes sure that the relay can do all its work there.
-func Open(ctx context.Context, l Location) (*Table, error) {
-	connector, err := l.dialect.connect(l.address)
+func Open(ctx context.Context, l Location, log *slog.Logger) (*Table, error) {
+	connectors, err := l.dialect.connect(l.address, log)
 	if err != nil {
-		return nil, err
+		return nil, l.hidePassword(err)
 	}
-	t := &Table{Location: l, db: sql.OpenDB(connector)}
-	t.db.SetMaxOpenConns(connectionsMax)
-	t.db.SetMaxIdleConns(connectionsMax)
+	h := &hosts{all: connectors}
+	t := &Table{l, newSession(l, h), newSession(l, h), newSession(l, h)}
 	if err := t.check(ctx); err != nil {
 		return nil, errors.Join(err, t.Close())
 	}
@@ -37,17 +31,19 @@ func Open(ctx context.Context, l Location) (*Table, error) {
 }
 
 // Close ends the connections.
-func (t *Table) Close() error { return t.db.Close() }
+func (t *Table) Close() error {
+	return errors.Join(t.rows.db.Close(), t.lease.db.Close(), t.status.db.Close())
+}
 
 func (t *Table) check(ctx context.Context) error {
-	if err := t.query(ctx, nil, "SELECT 1"); err != nil {
-		if t.dialect.advice(err) == "" {
-			return fmt.Errorf("cannot connect to the database: %w; check its host, port and TLS settings in the URL", err)
-		}
-		return fmt.Errorf("cannot connect to the database: %w", err)
+	conn, err := t.rows.db.Conn(ctx)
+	if err != nil {
+		advice := cmp.Or(t.dialect.advice(err), "check its host, port and TLS settings in the URL")
+		return fmt.Errorf("cannot connect to the database: %w; %s", t.hidePassword(err), advice)
 	}
+	_ = conn.Close() // it goes back to the session
 	absent := []Row{{ID: -1}}
-	if _, err := t.Read(ctx, []int64{absent[0].ID}); err != nil {
+	if _, err := t.Read(ctx, []Entry{{Position: Position{ID: -1}}}); err != nil {
 		return err
 	}
 	if err := t.Delete(ctx, absent); err != nil {
@@ -56,50 +52,17 @@ func (t *Table) check(ctx context.Context) error {
 	if err := t.NoteError(ctx, absent, "", false); err != nil {
 		return err
 	}
-	if _, err := t.exec(ctx, t.dialect.newLease); err != nil {
+	if _, err := t.lease.exec(ctx, t.dialect.newLease); err != nil {
 		return err
 	}
 	return t.Release(ctx, "nobody")
 }
 
-// query calls each for the rows of the result. It may be nil.
-func (t *Table) query(ctx context.Context, each func(*sql.Rows) error, text string, args ...any) error {
-	ctx, cancel := context.WithTimeout(ctx, statementTime)
-	defer cancel()
-	rows, err := t.db.QueryContext(ctx, t.statement(text), args...)
-	if err != nil {
-		return t.explain(err)
-	}
-	defer rows.Close()
-	for each != nil && rows.Next() {
-		if err := each(rows); err != nil {
-			return err
-		}
-	}
-	return t.explain(rows.Err())
-}
-
-func (t *Table) exec(ctx context.Context, text string, args ...any) (changed int64, err error) {
-	ctx, cancel := context.WithTimeout(ctx, statementTime)
-	defer cancel()
-	result, err := t.db.ExecContext(ctx, t.statement(text), args...)
-	if err != nil && errors.Is(ctx.Err(), context.DeadlineExceeded) {
-		return 0, fmt.Errorf("%w; if the database is up, end the transaction that has locked rows of the outbox", err)
-	} else if err != nil {
-		return 0, t.explain(err)
-	}
-	return result.RowsAffected()
-}
-
-func (t *Table) explain(err error) error {
-	if advice := t.dialect.advice(err); advice != "" {
-		return fmt.Errorf("%w; %s", err, advice)
-	}
-	return err
-}
-
 // epoch returns SQL for a time in seconds since 1970.
 func (t *Table) epoch(time string) string { return fmt.Sprintf(t.dialect.epoch, time) }
+
+// stored returns SQL for a text that can be read whatever its bytes are.
+func (t *Table) stored(text string) string { return fmt.Sprintf(t.dialect.stored, text) }
 
 // idList returns SQL for a list of numbers, which must not be empty.
 func idList(ids []int64) string {
@@ -109,21 +72,3 @@ func idList(ids []int64) string {
 	}
 	return "(" + strings.Join(texts, ",") + ")"
 }
-
-// Status is what monitoring wants to know.
-type Status struct {
-	OldestSeconds float64 `json:"oldest_seconds"` // the age of the oldest row that is to be sent; 0 if there is none
-	Failed        int64   `json:"failed_rows"`
-}
-
-// Status takes longer the more failed rows there are.
-func (t *Table) Status(ctx context.Context) (s Status, err error) {
-	age := t.epoch(t.dialect.now) + " - " + t.epoch("created_at")
-	err = t.query(ctx, func(rows *sql.Rows) error { return rows.Scan(&s.OldestSeconds, &s.Failed) },
-		"SELECT coalesce((SELECT "+age+" FROM {table} WHERE failed = false ORDER BY id LIMIT 1), 0), (SELECT count(*) FROM {table} WHERE failed = true)")
-	s.OldestSeconds = min(max(0, s.OldestSeconds), ageMax)
-	return s, err
-}
-
-// ageMax replaces PostgreSQL's infinity, which JSON does not have.
-const ageMax = 1e10
