@@ -47,6 +47,35 @@ func BenchmarkDrain(b *testing.B) {
 	}
 }
 
+// BenchmarkFullGroup reports how long a row takes behind those of a group at its quota, and how long one of another queue takes meanwhile.
+func BenchmarkFullGroup(b *testing.B) {
+	program := buildRelay(b)
+	for name, start := range servers {
+		s := start(b)
+		for _, rows := range []int{10_000, 1_000_000} {
+			b.Run(fmt.Sprintf("%s/%d", name, rows), func(b *testing.B) {
+				d := s.newDatabase(b)
+				broker := servertest.Exec(b, "--profile", "production")
+				c := broker.Dial(b)
+				c.Do("QSET", exports, "GROUPMAXJOBS", "10")
+				d.fillGroup("ann", rows)
+				p := spawnRelay(b, program, d.address(), "--to", broker.Addr)
+				var slowest time.Duration
+				for n := range 4 {
+					d.do(insertInGroup, exports, "", "bob", nil)
+					committed := time.Now()
+					servertest.Until(b, "the row is sent", testTimeout, func() bool { return c.Do("QLEN", exports) == fmt.Sprintf(":%d\r\n", 11+n) })
+					slowest = max(slowest, time.Since(committed))
+				}
+				b.ReportMetric(0, "ns/op")
+				b.ReportMetric(slowest.Seconds(), "s-behind-max")
+				b.ReportMetric(float64(latency(d, c).Milliseconds()), "ms-latency-p90")
+				b.ReportMetric(float64(p.Resident())/(1<<20), "MiB")
+			})
+		}
+	}
+}
+
 func insertRate(d *database) float64 {
 	const connections, rows = 16, 1500
 	var inserting sync.WaitGroup

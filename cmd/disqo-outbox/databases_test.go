@@ -88,8 +88,8 @@ func startPostgres(t testing.TB) *server {
 	s := newServer(t)
 	s.postgres = true
 	require.NoError(t, s.program(found[0]+"/initdb", "-D", "data", "-U", "root", "-E", "UTF8", "--locale=C", "--no-sync").Run(), "%s", &s.log)
-	rules := s.write("hba.conf", "host all root 127.0.0.1/32 trust\nhost all all 127.0.0.1/32 scram-sha-256\n")
-	s.command = []string{found[0] + "/postgres", "-D", "data", "-h", "127.0.0.1", "-p", strconv.Itoa(s.port), "-k", "", "--hba_file=" + rules}
+	rules := s.write("hba.conf", "local all root trust\nhost all,replication root 127.0.0.1/32 trust\nhost all all 127.0.0.1/32 scram-sha-256\n")
+	s.command = []string{found[0] + "/postgres", "-D", "data", "-h", "127.0.0.1", "-p", strconv.Itoa(s.port), "-k", s.dir, "--hba_file=" + rules}
 	s.start()
 	t.Cleanup(s.kill)
 	return s
@@ -127,6 +127,12 @@ func (s *server) kill() {
 	_ = s.cmd.Wait() // it reports the signal
 }
 
+func (s *server) restartWith(options ...string) {
+	s.kill()
+	s.command = append(s.command, options...)
+	s.start()
+}
+
 // url returns the address of a database for the relay.
 func (s *server) url(login, name string) string {
 	scheme := "mysql"
@@ -160,9 +166,9 @@ type database struct {
 	name string
 }
 
-func (s *server) emptyDatabase(t testing.TB) *database {
+func (s *server) emptyDatabase(t testing.TB, clauses ...string) *database {
 	d := &database{server: s, t: t, name: fmt.Sprint("shop", s.names.Add(1)), DB: s.open("")}
-	d.do("CREATE DATABASE " + d.name)
+	d.do("CREATE DATABASE " + d.name + " " + strings.Join(clauses, " "))
 	require.NoError(t, d.Close())
 	d.DB = s.open(d.name)
 	t.Cleanup(func() { require.NoError(t, d.Close()) })
@@ -171,11 +177,15 @@ func (s *server) emptyDatabase(t testing.TB) *database {
 
 func (s *server) newDatabase(t testing.TB, options ...string) *database {
 	d := s.emptyDatabase(t)
+	d.createTables(options...)
+	return d
+}
+
+func (d *database) createTables(options ...string) {
 	var schema strings.Builder
-	require.Zero(t, run(t.Context(), append([]string{d.address(), "--schema"}, options...), &schema, os.Stderr))
+	require.Zero(d.t, run(d.t.Context(), append([]string{d.address(), "--schema"}, options...), &schema, os.Stderr))
 	d.do(schema.String())
 	d.do(schema.String()) // a deploy may repeat it
-	return d
 }
 
 func (d *database) address() string { return d.url("root", d.name) }
@@ -198,11 +208,27 @@ const insertRow = "INSERT INTO disqo_outbox (queue, body) VALUES (?, ?)"
 
 // fill inserts many rows, whose bodies are their numbers.
 func (d *database) fill(queue string, rows int) {
-	numbers := fmt.Sprintf("seq_1_to_%d", rows)
+	d.do("INSERT INTO disqo_outbox (queue, body) SELECT '" + queue + "', concat(seq, '') FROM " + d.numbers(rows))
+}
+
+// numbers returns a table whose column seq counts from 1.
+func (d *database) numbers(rows int) string {
 	if d.postgres {
-		numbers = fmt.Sprintf("generate_series(1, %d) AS seq", rows)
+		return fmt.Sprintf("generate_series(1, %d) AS seq", rows)
 	}
-	d.do("INSERT INTO disqo_outbox (queue, body) SELECT '" + queue + "', concat(seq, '') FROM " + numbers)
+	return fmt.Sprintf("seq_1_to_%d", rows)
+}
+
+func (d *database) column(query string) (values []string) {
+	rows, err := d.Query(query)
+	require.NoError(d.t, err)
+	for rows.Next() {
+		var value string
+		require.NoError(d.t, rows.Scan(&value))
+		values = append(values, value)
+	}
+	require.NoError(d.t, rows.Err())
+	return values
 }
 
 func (d *database) count(condition string) (n int) {

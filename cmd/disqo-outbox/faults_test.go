@@ -108,14 +108,7 @@ func testFaults(t *testing.T, program string, d *database) {
 	d.awaitCount(0, "true")
 	require.NoError(t, first.Stop())
 
-	var want []string
-	rows, err := d.Query("SELECT name FROM orders")
-	require.NoError(t, err)
-	for rows.Next() {
-		var name string
-		require.NoError(t, rows.Scan(&name))
-		want = append(want, name)
-	}
+	want := d.column("SELECT name FROM orders")
 	slices.Sort(want)
 	clients := []*servertest.Client{nodes[0].Dial(t), nodes[2].Dial(t)}
 	var got []string

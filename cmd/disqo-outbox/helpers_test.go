@@ -4,6 +4,7 @@ package main
 
 import (
 	"context"
+	"fmt"
 	"io"
 	"net/http"
 	"path/filepath"
@@ -55,13 +56,35 @@ var httpAddress = regexp.MustCompile(`/metrics" address=(\S+)`)
 
 // get requests a page from a relay that has the option --http.
 func get(t *testing.T, log *servertest.Log, path string) string {
+	_, page := request(t, log, path)
+	return page
+}
+
+// awaitPage waits until the status code, a space and the page match a pattern.
+func awaitPage(t *testing.T, log *servertest.Log, path, pattern string) {
+	t.Helper()
+	var last string
+	matches := servertest.Within(testTimeout, func() bool {
+		code, page := request(t, log, path)
+		last = fmt.Sprint(code, " ", page)
+		return regexp.MustCompile("(?s)" + pattern).MatchString(last)
+	})
+	require.True(t, matches, "%s does not match %s: %s", path, pattern, last)
+}
+
+func awaitLog(t *testing.T, log *servertest.Log, text string) {
+	t.Helper()
+	servertest.Until(t, "the log says "+text, testTimeout, func() bool { return log.Has(text) })
+}
+
+func request(t *testing.T, log *servertest.Log, path string) (code int, text string) {
 	servertest.Until(t, "the relay listens", testTimeout, func() bool { return httpAddress.MatchString(log.String()) })
 	response, err := http.Get("http://" + httpAddress.FindStringSubmatch(log.String())[1] + path)
 	require.NoError(t, err)
 	defer response.Body.Close()
 	page, err := io.ReadAll(response.Body)
 	require.NoError(t, err)
-	return string(page)
+	return response.StatusCode, string(page)
 }
 
 // take removes all jobs that are queued at a node, and returns their bodies in the order of their delivery.

@@ -32,6 +32,7 @@ func TestOutbox(t *testing.T) {
 			"bodies": testBodies, "options": testOptions, "bad rows": testBadRows, "blocked queues": testBlockedQueues,
 			"late commit": testLateCommit, "order under a quota": testOrderUnderQuota, "truncate": testTruncate,
 			"lost deletion": testLostDeletion, "mistakes": testMistakes, "rights": testRights, "packages": testPackages,
+			"full groups": testFullGroups, "order behind a full group": testOrderBehindFullGroup, "locked row": testLockedRow,
 		} {
 			t.Run(name, func(t *testing.T) {
 				broker := servertest.Exec(t, "--profile", "production")
@@ -96,7 +97,7 @@ func testBadRows(t *testing.T, o *outbox) {
 	}
 	if o.postgres {
 		bad["(queue, body, run_at) VALUES ('q', '', 'infinity')"] = "too far"
-		bad["(queue, body) VALUES ('q', repeat('y', 70000000))"] = "max-job-size"
+		bad["(queue, body) VALUES ('q', repeat('y', 70000000))"] = "70000000 bytes exceeds max-job-size"
 	}
 	var errors []string
 	for values, text := range bad {
@@ -213,4 +214,17 @@ func testLostDeletion(t *testing.T, o *outbox) {
 	o.do("INSERT INTO disqo_outbox (id, token, queue, body) " + map[bool]string{true: "OVERRIDING SYSTEM VALUE"}[o.postgres] + " SELECT * FROM saved")
 	o.awaitCount(0, "true")
 	require.Empty(t, take(t, o.c, "q"))
+}
+
+func testLockedRow(t *testing.T, o *outbox) {
+	o.do(insertRow, "q", "locked")
+	tx, err := o.Begin()
+	require.NoError(t, err)
+	_, err = tx.Exec("UPDATE disqo_outbox SET error = ''")
+	require.NoError(t, err)
+	log := o.relay("--http", "127.0.0.1:0")
+	awaitPage(t, log, "/healthz", "^503 .*end the transaction")
+	require.NoError(t, tx.Rollback())
+	awaitPage(t, log, "/healthz", `^200 .*"oldest_seconds":0,`)
+	require.Equal(t, []string{"locked"}, take(t, o.c, "q"))
 }

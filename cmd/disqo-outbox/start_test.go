@@ -36,13 +36,43 @@ func TestWrongUsage(t *testing.T) {
 	refused(t, wrongUsage, "name of the table", address, "--table", "t; DROP TABLE orders")
 	refused(t, wrongUsage, "--key-time", address, "--key-time", "1s")
 	refused(t, wrongUsage, "DISQO_PASSWORD", address, "--to", "app:"+password+"@127.0.0.1:1")
-	for _, scheme := range []string{"postgres", "mysql"} {
-		for _, cut := range []string{"%", "/", "?", "#"} {
-			refused(t, wrongUsage, "percent-encode", scheme+"://app:1"+cut+password+"@127.0.0.1:1/shop")
+	for scheme, cuts := range map[string]string{"postgres": "%/@", "mysql": "%/?#"} {
+		for _, cut := range cuts {
+			refused(t, wrongUsage, "percent-encode", scheme+"://app:1"+string(cut)+password+"@127.0.0.1:1/shop")
 		}
 	}
 	refused(t, cannotStart, "sslmode", "postgres://app:"+password+"@127.0.0.1:1/shop?sslmode=wrong&password="+password)
 	refused(t, cannotStart, "only the parameters", "mysql://app@127.0.0.1:1/shop?password="+password)
+}
+
+// Each URL has a password with a character that is not escaped, so a parser takes a piece of it for something else.
+func TestNoPieceOfAPasswordIsPrinted(t *testing.T) {
+	t.Parallel()
+	const port = "127.0.0.1:1"
+	for _, scheme := range []string{"postgres://", "mysql://"} {
+		for _, rest := range []string{
+			"app:x@" + password + "@" + port + "/shop",
+			"app:x@" + port + "/" + password + "@" + port + "/shop",
+			"app:x@" + port + "/" + password + "?a=b@" + port + "/shop",
+			"app:x@" + port + "?tls=" + password + "@" + port + "/shop",
+			"app:x@" + port + "?target_session_attrs=" + password + "@" + port + "/shop",
+			port + "/" + password + "?a=b@" + port + "/shop",
+			port + "/shop?password=x&" + password,
+			port + "/shop?password=x&dbname=" + password,
+			"app:" + password + " " + password + "@" + port + "/shop",
+		} {
+			var log strings.Builder
+			require.NotZero(t, run(t.Context(), []string{scheme + rest}, &log, &log), rest)
+			require.NotContains(t, log.String(), password, rest)
+		}
+	}
+}
+
+func TestStatementBasedBinaryLog(t *testing.T) {
+	t.Parallel()
+	s := startMariaDB(t)
+	s.restartWith("--log-bin=changes", "--binlog-format=STATEMENT")
+	refused(t, cannotStart, "set binlog_format to MIXED or ROW", s.newDatabase(t).address())
 }
 
 func testMistakes(t *testing.T, o *outbox) {
