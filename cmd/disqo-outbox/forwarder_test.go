@@ -18,6 +18,7 @@ type forwarder struct {
 	addr   string
 	target atomic.Value // host:port
 	silent atomic.Bool
+	budget atomic.Int64 // if it is set, a connection falls silent after so many bytes
 }
 
 func forward(t *testing.T, target string) *forwarder {
@@ -54,9 +55,10 @@ func (f *forwarder) copy(ctx context.Context, from, to net.Conn) {
 	defer to.Close()
 	defer context.AfterFunc(ctx, func() { _ = from.Close() })()
 	buffer := make([]byte, 1<<16)
-	for {
+	for passed := int64(0); ; {
 		n, err := from.Read(buffer)
-		if err == nil && !f.silent.Load() {
+		passed += int64(n)
+		if budget := f.budget.Load(); err == nil && !f.silent.Load() && (budget == 0 || passed < budget) {
 			_, err = to.Write(buffer[:n])
 		}
 		if err != nil {

@@ -49,3 +49,15 @@ func TestRelayWhoseNodeRefusesOffersTheLease(t *testing.T) {
 	d.awaitCount(0, "true")
 	require.Equal(t, []string{"two copies"}, take(t, node.Dial(t), "q"))
 }
+
+func TestRelayTurnsFromNodeWithoutPeers(t *testing.T) {
+	t.Parallel()
+	d := startPostgres(t).newDatabase(t)
+	node := servertest.Exec(t)
+	servertest.JoinAt(t, node.Addr, servertest.Exec(t).Addr)
+	d.fill("q", 2000)
+	d.do("UPDATE disqo_outbox SET replicate = 2")
+	startRelay(t, d.address(), "--to", servertest.Exec(t).Addr+","+node.Addr, "--no-discovery")
+	d.awaitCount(0, "true")
+	require.Len(t, take(t, node.Dial(t), "q"), 2000)
+}

@@ -68,6 +68,7 @@ func testRowSecurity(t *testing.T, s *server) {
 	d.awaitCount(0, "true")
 	require.Equal(t, []string{"hidden"}, take(t, c, "q"))
 	change("CREATE POLICY few ON disqo_outbox AS RESTRICTIVE USING (queue = 'own')", hidden)
+	change("DROP POLICY few ON disqo_outbox; ALTER TABLE disqo_outbox_lease ENABLE ROW LEVEL SECURITY", "^503 .*violates.*USING")
 	change("ALTER USER tenant BYPASSRLS", "^200")
 }
 

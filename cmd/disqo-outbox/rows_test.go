@@ -33,6 +33,7 @@ func TestOutbox(t *testing.T) {
 			"late commit": testLateCommit, "order under a quota": testOrderUnderQuota, "truncate": testTruncate,
 			"lost deletion": testLostDeletion, "mistakes": testMistakes, "rights": testRights, "packages": testPackages,
 			"full groups": testFullGroups, "order behind a full group": testOrderBehindFullGroup, "locked row": testLockedRow,
+			"slow row": testSlowRow,
 		} {
 			t.Run(name, func(t *testing.T) {
 				broker := servertest.Exec(t, "--profile", "production")
@@ -227,4 +228,16 @@ func testLockedRow(t *testing.T, o *outbox) {
 	require.NoError(t, tx.Rollback())
 	awaitPage(t, log, "/healthz", `^200 .*"oldest_seconds":0,`)
 	require.Equal(t, []string{"locked"}, take(t, o.c, "q"))
+}
+
+func testSlowRow(t *testing.T, o *outbox) {
+	link := forward(t, o.addr())
+	link.budget.Store(1 << 20)
+	for _, body := range []string{"before", strings.Repeat("x", 2<<20), "after"} {
+		o.do(insertRow, "q", body)
+	}
+	startRelay(t, o.at(link.addr), "--to", o.broker.Addr)
+	o.awaitCount(0, "NOT failed")
+	require.Equal(t, 1, o.count("error LIKE '%2097152 bytes take longer%'"))
+	require.Equal(t, []string{"before", "after"}, take(t, o.c, "q"))
 }

@@ -6,6 +6,7 @@ import (
 	"crypto/rand"
 	"errors"
 	"fmt"
+	mathrand "math/rand/v2"
 	"os"
 	"sync/atomic"
 	"time"
@@ -14,8 +15,8 @@ import (
 )
 
 const (
-	leaseTime   = 15 * time.Second // longer than an ADDJOB waits for a frozen node
-	renewPause  = time.Second
+	leaseTime   = 15 * time.Second        // longer than an ADDJOB waits for a frozen node
+	renewPause  = time.Second             // or a little less, so that the same relay is not always the first to ask
 	hinderTime  = 10 * time.Second        // for which a failure counts; shorter than the lease, so that a single one does not end it
 	yieldTime   = 1500 * time.Millisecond // for which a lapsed lease is left to the other relays
 	releaseTime = 2 * time.Second
@@ -50,7 +51,7 @@ func (r *Relay) keepLease(ctx context.Context) {
 	host, _ := os.Hostname() // it is only for people who read the table
 	holder := fmt.Sprintf("%s:%d:%s", host, os.Getpid(), rand.Text())
 	last := ""
-	for again := true; again; again = pause(ctx, renewPause) {
+	for again := true; again; again = pause(ctx, renewPause-mathrand.N(renewPause/4)) {
 		state, err := r.renew(ctx, holder)
 		switch {
 		case state+gist(err) == last || ctx.Err() != nil:

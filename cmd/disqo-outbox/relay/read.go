@@ -31,12 +31,12 @@ func (r *Relay) read(ctx context.Context, entries []table.Entry) (rows []table.R
 // checkSize keeps a huge row out of the relay's memory if the broker would refuse a smaller one. The relay's user may not read
 // max-job-size, so it asks with an ADDJOB that adds nothing, because its timeout is invalid.
 func (r *Relay) checkSize(ctx context.Context, e table.Entry) error {
-	if e.Size <= table.PageBytes {
+	if e.Size <= pageBytes {
 		return nil
 	}
-	_, err := r.Broker.Do(ctx, "ADDJOB", e.Queue, make([]byte, table.PageBytes), "invalid")
+	_, err := r.Broker.Do(ctx, "ADDJOB", e.Queue, make([]byte, pageBytes), "invalid")
 	if err == nil || !strings.Contains(err.Error(), "exceeds max-job-size") {
 		return nil
 	}
-	return fmt.Errorf("%w: %s", table.ErrUnreadable, strings.Replace(err.Error(), strconv.Itoa(table.PageBytes), fmt.Sprint(e.Size), 1))
+	return fmt.Errorf("%w: %s", table.ErrUnreadable, strings.Replace(err.Error(), strconv.Itoa(pageBytes), fmt.Sprint(e.Size), 1))
 }

@@ -37,9 +37,10 @@ type Relay struct {
 	nodeFault, leaseFault, rowsFault outcome
 
 	// Only Run's own goroutine uses these.
-	held      map[scope]time.Time // what has been refused, and when it is tried again
-	searches  map[string]*search  // by queue
-	confirmed []table.Row         // those that are not yet deleted
+	held       map[scope]time.Time // what has been refused, and when it is tried again
+	searches   map[string]*search  // by queue
+	nextDetour time.Time           // see tryOtherNodes
+	confirmed  []table.Row         // those that are not yet deleted
 }
 
 // DatabaseFault returns why this relay cannot work with the database, or nil.

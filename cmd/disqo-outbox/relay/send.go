@@ -14,9 +14,11 @@ import (
 )
 
 const (
-	holdTime = time.Second            // after which a queue or group that has taken nothing is tried again
-	pageTime = 100 * time.Millisecond // after which the rest of a page waits for the next sweep, so that a long group holds up no other queue
-	errorMax = 1000                   // bytes
+	holdTime    = time.Second            // after which a queue that has taken nothing is tried again
+	pageTime    = 100 * time.Millisecond // after which the rest of a page waits for the next sweep, so that a long group holds up no other queue
+	detourTime  = 500 * time.Millisecond // for the other nodes; the client would keep trying, while all queues wait
+	detourPause = 10 * time.Second       // after they have lacked copies too
+	errorMax    = 1000                   // bytes
 )
 
 // problem is why some rows are not sent.
@@ -29,14 +31,14 @@ type problem struct {
 type sending struct {
 	*Relay
 	waiting  waiting
-	taking   map[scope]bool
+	taking   map[string]bool // queues
 	problems map[problem][]table.Row
 }
 
 // send adds the jobs of some rows, and deletes those that are confirmed. Each other row has failed or is added to w, or its queue is held
 // for the rest of the sweep.
 func (r *Relay) send(ctx context.Context, rows []table.Row, w waiting) error {
-	s := sending{Relay: r, waiting: w, taking: map[scope]bool{}, problems: map[problem][]table.Row{}}
+	s := sending{Relay: r, waiting: w, taking: map[string]bool{}, problems: map[problem][]table.Row{}}
 	for began := time.Now(); len(rows) > 0 && time.Since(began) < pageTime && r.Active(); {
 		var round []table.Row
 		round, rows = nextRound(rows)
@@ -72,18 +74,42 @@ func (s *sending) sendRound(ctx context.Context, round []table.Row) {
 	leased, cancel := context.WithDeadline(ctx, s.lease.end()) // a relay that was frozen must not send old rows
 	defer cancel()
 	_, errs := s.Broker.AddEach(leased, jobs)
+	s.tryOtherNodes(leased, jobs, errs)
 	connected := slices.ContainsFunc(errs, isFinal) && s.isConnected(leased)
 	for i, row := range rows {
 		switch err := errs[i]; {
 		case err == nil:
-			s.taking[scope{queue: row.Entry.Queue}] = true
-			s.taking[groupOf(row.Entry)] = true
+			s.taking[row.Queue] = true
 			s.confirmed = append(s.confirmed, table.Row{ID: row.ID, Token: row.Token})
 			s.sent.Add(1)
 		case isFinal(err) && connected:
 			s.note(row, err, true)
 		default:
 			s.hold(row, err)
+		}
+	}
+}
+
+// tryOtherNodes repeats the jobs that have lacked copies, and clears the errors of those that succeed.
+// The relay's node may be cut off from the others.
+func (r *Relay) tryOtherNodes(ctx context.Context, jobs []client.NewJob, errs []error) {
+	var again []client.NewJob
+	var places []int
+	for i, job := range jobs {
+		if errors.Is(errs[i], client.ErrCopies) && time.Now().After(r.nextDetour) {
+			job.Options = append(job.Options, client.Repeat())
+			again = append(again, job)
+			places = append(places, i)
+		}
+	}
+	ctx, cancel := context.WithTimeout(ctx, detourTime)
+	defer cancel()
+	_, later := r.Broker.AddEach(ctx, again)
+	for k, err := range later {
+		if err == nil {
+			errs[places[k]] = nil
+		} else {
+			r.nextDetour = time.Now().Add(detourPause)
 		}
 	}
 }
@@ -109,7 +135,7 @@ func (s *sending) hold(row table.Row, err error) {
 		return
 	}
 	s.held[refused] = time.Now()
-	if !s.taking[refused] {
+	if !s.taking[row.Queue] {
 		s.held[refused] = time.Now().Add(holdTime)
 		s.note(row, err, false)
 	}

@@ -12,6 +12,7 @@ import (
 
 const (
 	pageRows    = 500
+	pageBytes   = 8 << 20                // of bodies; a larger row is sent alone
 	backlogTime = 250 * time.Millisecond // after which a sweep leaves the backlogs, so that other queues get their turn
 )
 
@@ -112,7 +113,7 @@ func (s sweep) sendPage(ctx context.Context, page []table.Entry, w waiting, may 
 		if s.mustWait(e, w, !may(e)) {
 			continue
 		}
-		if bytes += e.Size; len(open) > 0 && bytes > table.PageBytes {
+		if bytes += e.Size; len(open) > 0 && bytes > pageBytes {
 			page = page[:i]
 			more = true
 			break

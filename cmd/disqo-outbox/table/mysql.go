@@ -56,7 +56,7 @@ func connectMySQL(address string, _ *slog.Logger) (connectors []driver.Connector
 		if err != nil {
 			return nil, err
 		}
-		connectors = append(connectors, mySQLHost{connector, len(hosts)})
+		connectors = append(connectors, mySQLHost{connector, host, len(hosts)})
 	}
 	return connectors, nil
 }
@@ -120,6 +120,7 @@ func applyParameters(config *mysql.Config, u *url.URL) error {
 // mySQLHost connects to one of so many hosts.
 type mySQLHost struct {
 	driver.Connector
+	name  string
 	hosts int
 }
 
@@ -136,7 +137,7 @@ func (h mySQLHost) Connect(ctx context.Context) (driver.Conn, error) {
 		err = refuseReplica(ctx, conn.(driver.QueryerContext))
 	}
 	if err != nil {
-		return nil, errors.Join(err, conn.Close())
+		return nil, errors.Join(fmt.Errorf("%s: %w", h.name, err), conn.Close())
 	}
 	return conn, nil
 }

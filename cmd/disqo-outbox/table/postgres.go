@@ -67,7 +67,7 @@ func connectPostgres(address string, log *slog.Logger) (connectors []driver.Conn
 	}
 	for _, host := range hosts {
 		host.ConnectTimeout = cmp.Or(host.ConnectTimeout, connectTime(len(hosts)))
-		if len(hosts) > 1 && host.ValidateConnect == nil {
+		if len(hosts) > 1 {
 			host.ValidateConnect = pgconn.ValidateConnectTargetSessionAttrsReadWrite
 		}
 		noPing := stdlib.OptionShouldPing(func(context.Context, stdlib.ShouldPingParams) bool { return false }) // it would have no deadline
@@ -120,6 +120,9 @@ func advisePostgres(err error) string {
 	refusal, ok := errors.AsType[*pgconn.PgError](err)
 	if !ok {
 		return ""
+	}
+	if refusal.Routine == "ExecWithCheckOptions" { // its code is that of a missing right
+		return advicePolicy
 	}
 	const login = "check the user in the URL, and set PGPASSWORD"
 	return map[string]string{

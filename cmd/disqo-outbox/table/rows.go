@@ -60,18 +60,20 @@ func (t *Table) List(ctx context.Context, after Position, most int) (entries []E
 	return entries, err
 }
 
-// ErrUnreadable means that the content of a row is the reason for an error.
+// ErrUnreadable means that the content of some row is the reason for an error.
 var ErrUnreadable = errors.New("the relay cannot read this row")
 
 const (
-	// PageBytes is how much is read at once. A larger row is read alone.
-	PageBytes = 8 << 20
+	slowBytes = 1 << 20   // from which a read that takes too long is blamed on the size
 	bodyMax   = 512 << 20 // no broker takes more
 )
 
 // Read returns the rows that still exist, by ID.
 func (t *Table) Read(ctx context.Context, entries []Entry) ([]Row, error) {
-	size := entries[0].Size
+	var size int64
+	for _, e := range entries {
+		size += e.Size
+	}
 	if size > bodyMax {
 		return nil, fmt.Errorf("%w: its %d bytes exceed every max-job-size", ErrUnreadable, size)
 	}
@@ -79,7 +81,7 @@ func (t *Table) Read(ctx context.Context, entries []Entry) ([]Row, error) {
 	switch {
 	case t.dialect.badValue(err):
 		err = fmt.Errorf("%w: %w", ErrUnreadable, err)
-	case size > PageBytes && errors.Is(err, errSlow):
+	case size > slowBytes && errors.Is(err, errSlow):
 		err = fmt.Errorf("%w: its %d bytes take longer than %v", ErrUnreadable, size, statementTime)
 	}
 	return rows, err
