@@ -18,7 +18,7 @@ type forwarder struct {
 	addr   string
 	target atomic.Value // host:port
 	silent atomic.Bool
-	budget atomic.Int64 // if it is set, a connection falls silent after so many bytes
+	cuts   atomic.Int64 // so many connections fall silent after their first MiB
 }
 
 func forward(t *testing.T, target string) *forwarder {
@@ -55,10 +55,12 @@ func (f *forwarder) copy(ctx context.Context, from, to net.Conn) {
 	defer to.Close()
 	defer context.AfterFunc(ctx, func() { _ = from.Close() })()
 	buffer := make([]byte, 1<<16)
-	for passed := int64(0); ; {
+	cut := false
+	for passed := 0; ; {
 		n, err := from.Read(buffer)
-		passed += int64(n)
-		if budget := f.budget.Load(); err == nil && !f.silent.Load() && (budget == 0 || passed < budget) {
+		passed += n
+		cut = cut || passed > 1<<20 && f.cuts.Add(-1) >= 0
+		if err == nil && !cut && !f.silent.Load() {
 			_, err = to.Write(buffer[:n])
 		}
 		if err != nil {

@@ -33,7 +33,7 @@ func TestOutbox(t *testing.T) {
 			"late commit": testLateCommit, "order under a quota": testOrderUnderQuota, "truncate": testTruncate,
 			"lost deletion": testLostDeletion, "mistakes": testMistakes, "rights": testRights, "packages": testPackages,
 			"full groups": testFullGroups, "order behind a full group": testOrderBehindFullGroup, "locked row": testLockedRow,
-			"slow row": testSlowRow,
+			"slow row": testSlowRow, "silence within a large row": testSilenceWithinRow,
 		} {
 			t.Run(name, func(t *testing.T) {
 				broker := servertest.Exec(t, "--profile", "production")
@@ -232,7 +232,7 @@ func testLockedRow(t *testing.T, o *outbox) {
 
 func testSlowRow(t *testing.T, o *outbox) {
 	link := forward(t, o.addr())
-	link.budget.Store(1 << 20)
+	link.cuts.Store(100)
 	for _, body := range []string{"before", strings.Repeat("x", 2<<20), "after"} {
 		o.do(insertRow, "q", body)
 	}
@@ -240,4 +240,14 @@ func testSlowRow(t *testing.T, o *outbox) {
 	o.awaitCount(0, "NOT failed")
 	require.Equal(t, 1, o.count("error LIKE '%2097152 bytes take longer%'"))
 	require.Equal(t, []string{"before", "after"}, take(t, o.c, "q"))
+}
+
+func testSilenceWithinRow(t *testing.T, o *outbox) {
+	link := forward(t, o.addr())
+	link.cuts.Store(1)
+	o.do(insertRow, "q", strings.Repeat("x", 2<<20))
+	startRelay(t, o.at(link.addr), "--to", o.broker.Addr)
+	o.awaitCount(0, "NOT failed")
+	require.Equal(t, 0, o.count("failed"))
+	require.Len(t, take(t, o.c, "q"), 1)
 }

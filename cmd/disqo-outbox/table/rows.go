@@ -48,9 +48,10 @@ func (t *Table) LastID(ctx context.Context) (id int64, found bool, err error) {
 }
 
 // List returns the first rows after a position that have not failed, by queue and then by ID.
-func (t *Table) List(ctx context.Context, after Position, most int) (entries []Entry, err error) {
-	err = t.rows.query(ctx, func(rows *sql.Rows) error {
-		var e Entry
+func (t *Table) List(ctx context.Context, after Position, most int) ([]Entry, error) {
+	entries := make([]Entry, 0, most)
+	var e Entry
+	err := t.rows.query(ctx, func(rows *sql.Rows) error {
 		err := rows.Scan(&e.Queue, &e.ID, &e.Group, &e.Key, &e.Size)
 		entries = append(entries, e)
 		return err
@@ -78,6 +79,9 @@ func (t *Table) Read(ctx context.Context, entries []Entry) ([]Row, error) {
 		return nil, fmt.Errorf("%w: its %d bytes exceed every max-job-size", ErrUnreadable, size)
 	}
 	rows, err := t.read(ctx, entries)
+	if len(entries) == 1 && size > slowBytes && errors.Is(err, errSlow) { // a new connection tells whether the server has fallen silent
+		rows, err = t.read(ctx, entries)
+	}
 	switch {
 	case t.dialect.badValue(err):
 		err = fmt.Errorf("%w: %w", ErrUnreadable, err)
@@ -87,24 +91,25 @@ func (t *Table) Read(ctx context.Context, entries []Entry) ([]Row, error) {
 	return rows, err
 }
 
-func (t *Table) read(ctx context.Context, entries []Entry) (all []Row, err error) {
+func (t *Table) read(ctx context.Context, entries []Entry) ([]Row, error) {
 	ids := make([]int64, len(entries))
-	listed := make(map[int64]Entry, len(entries))
+	places := make(map[int64]int, len(entries))
 	for i, e := range entries {
 		ids[i] = e.ID
-		listed[e.ID] = e
+		places[e.ID] = i
 	}
+	all := make([]Row, 0, len(entries))
 	now := t.epoch(t.dialect.now)
-	err = t.rows.query(ctx, func(rows *sql.Rows) error {
-		var r Row
-		var binary sql.RawBytes
+	var binary sql.RawBytes
+	err := t.rows.query(ctx, func(rows *sql.Rows) error {
+		all = append(all, Row{})
+		r := &all[len(all)-1]
 		err := rows.Scan(&r.ID, &r.Token, &r.Queue, &r.Body, &binary, &r.Error, &r.DueIn, &r.Age, &r.Delay, &r.Priority, &r.MaxTries,
 			&r.BackoffBase, &r.BackoffMax, &r.Retry, &r.TTL, &r.Keep, &r.Replicate, &r.UniqueFor, &r.MaxDelay, &r.Group, &r.Key, &r.Replaces)
 		if err == nil {
 			r.Body, err = t.dialect.decode(r.Body, binary)
 		}
-		r.Entry = listed[r.ID]
-		all = append(all, r)
+		r.Entry = entries[places[r.ID]]
 		return err
 	}, "SELECT id, token, queue, body, "+t.dialect.binary+", coalesce(error, ''), "+t.epoch("run_at")+" - "+now+", "+now+" - "+
 		t.epoch("created_at")+", delay, priority, maxtries, backoff_base, backoff_max, retry, ttl, keep, replicate, unique_for, max_delay, "+
