@@ -34,6 +34,9 @@ func (w waiting) add(e table.Entry) {
 }
 
 func (w waiting) has(e table.Entry) bool {
+	if len(w) == 0 {
+		return false
+	}
 	_, group := w[maphash.Comparable(seed, lane{queue: e.Queue, group: e.Group})]
 	_, key := w[maphash.Comparable(seed, lane{queue: e.Queue, key: e.Key})]
 	return group || key
@@ -50,6 +53,7 @@ func (r *Relay) mustWait(e table.Entry, w waiting, anyway bool) bool {
 
 // nextRound takes the first row of each lane. If two of them shared a round trip, the first could be refused and the second added.
 func nextRound(rows []table.Row) (round, later []table.Row) {
+	round = make([]table.Row, 0, len(rows))
 	taken := waiting{}
 	for _, row := range rows {
 		if taken.has(row.Entry) {

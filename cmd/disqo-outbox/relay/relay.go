@@ -104,7 +104,7 @@ func (r *Relay) deleteConfirmed(ctx context.Context) error {
 	if err := r.Table.Delete(ctx, r.confirmed); err != nil {
 		return err
 	}
-	r.confirmed = nil
+	r.confirmed = r.confirmed[:0]
 	return nil
 }
 

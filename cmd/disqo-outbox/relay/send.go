@@ -60,8 +60,8 @@ func (r *Relay) send(ctx context.Context, rows []table.Row, w waiting) error {
 }
 
 func (s *sending) sendRound(ctx context.Context, round []table.Row) {
-	var jobs []client.NewJob
-	var rows []table.Row
+	jobs := make([]client.NewJob, 0, len(round))
+	rows := make([]table.Row, 0, len(round))
 	for _, row := range round {
 		options, err := optionsOf(row, s.KeyTime)
 		if err != nil {

@@ -107,7 +107,7 @@ func (s sweep) continueQueue(ctx context.Context, after table.Position, w waitin
 // sendPage sends the rows that may go and wait for no other. It returns those that it has looked at, and whether more may follow.
 func (s sweep) sendPage(ctx context.Context, page []table.Entry, w waiting, may func(table.Entry) bool) (_ []table.Entry, more bool, err error) {
 	more = len(page) == pageRows
-	var open []table.Entry
+	open := make([]table.Entry, 0, len(page))
 	var bytes int64
 	for i, e := range page {
 		if s.mustWait(e, w, !may(e)) {
