@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
@@ -99,5 +100,19 @@ func testOrderBehindFullGroup(t *testing.T, o *outbox) {
 	got := take(t, o.c, exports)
 	for n := range transactions {
 		require.Less(t, slices.Index(got, fmt.Sprint("first ", n)), slices.Index(got, fmt.Sprint("second ", n)), n)
+	}
+}
+
+// Each pass of the search meets new rows of bob. They must wait for the next pass, but his earlier rows must not.
+func testBusyGroupBehindFullGroup(t *testing.T, o *outbox) {
+	o.c.Do("QSET", exports, "GROUPMAXJOBS", "200")
+	o.fillGroup("ann", 1000)
+	o.relay()
+	tick := time.NewTicker(100 * time.Millisecond)
+	defer tick.Stop()
+	for inserted := 0; inserted-o.count("group_key = 'bob'") < 40; inserted++ {
+		require.Less(t, inserted, 180, "bob's rows pile up")
+		o.do(insertInGroup, exports, "", "bob", nil)
+		<-tick.C
 	}
 }

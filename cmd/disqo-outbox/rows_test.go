@@ -33,7 +33,7 @@ func TestOutbox(t *testing.T) {
 			"late commit": testLateCommit, "order under a quota": testOrderUnderQuota, "truncate": testTruncate,
 			"lost deletion": testLostDeletion, "mistakes": testMistakes, "rights": testRights, "packages": testPackages,
 			"full groups": testFullGroups, "order behind a full group": testOrderBehindFullGroup, "locked row": testLockedRow,
-			"slow row": testSlowRow, "silence within a large row": testSilenceWithinRow,
+			"busy group behind a full group": testBusyGroupBehindFullGroup, "slow row": testSlowRow, "silence within a large row": testSilenceWithinRow,
 		} {
 			t.Run(name, func(t *testing.T) {
 				broker := servertest.Exec(t, "--profile", "production")

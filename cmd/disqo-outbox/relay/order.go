@@ -26,42 +26,56 @@ var seed = maphash.MakeSeed()
 
 func (w waiting) add(e table.Entry) {
 	if e.Group != "" {
-		w[maphash.Comparable(seed, lane{queue: e.Queue, group: e.Group})] = struct{}{}
+		w.addGroup(e)
 	}
 	if e.Key != "" {
 		w[maphash.Comparable(seed, lane{queue: e.Queue, key: e.Key})] = struct{}{}
 	}
 }
 
+// addGroup also applies to the rows without a group. They have no order, but under a quota the oldest should go first.
+func (w waiting) addGroup(e table.Entry) { w[maphash.Comparable(seed, groupOf(e))] = struct{}{} }
+
 func (w waiting) has(e table.Entry) bool {
 	if len(w) == 0 {
 		return false
 	}
-	_, group := w[maphash.Comparable(seed, lane{queue: e.Queue, group: e.Group})]
+	_, group := w[maphash.Comparable(seed, groupOf(e))]
 	_, key := w[maphash.Comparable(seed, lane{queue: e.Queue, key: e.Key})]
 	return group || key
 }
 
 // mustWait reports whether a row has to be passed over, and adds it to w if so.
 func (r *Relay) mustWait(e table.Entry, w waiting, anyway bool) bool {
-	waits := anyway || r.isHeld(scope{queue: e.Queue}) || r.isHeld(groupOf(e)) || w.has(e)
+	if r.isHeld(groupOf(e)) {
+		w.addGroup(e)
+	}
+	waits := anyway || r.isHeld(scope{queue: e.Queue}) || w.has(e)
 	if waits {
 		w.add(e)
 	}
 	return waits
 }
 
-// nextRound takes the first row of each lane. If two of them shared a round trip, the first could be refused and the second added.
-func nextRound(rows []table.Row) (round, later []table.Row) {
-	round = make([]table.Row, 0, len(rows))
-	taken := waiting{}
+// splitRounds puts each row in a later round than the earlier ones of its lanes. If two of them shared a round trip, the first could be
+// refused and the second added.
+func splitRounds(rows []table.Row) [][]table.Row {
+	rounds := [][]table.Row{make([]table.Row, 0, len(rows))}
+	next := map[lane]int{}
 	for _, row := range rows {
-		if taken.has(row.Entry) {
-			later = append(later, row)
-		} else {
-			round = append(round, row)
+		group := lane{queue: row.Queue, group: row.Group}
+		key := lane{queue: row.Queue, key: row.Key}
+		n := max(next[group], next[key])
+		if n == len(rounds) {
+			rounds = append(rounds, nil)
 		}
-		taken.add(row.Entry)
+		rounds[n] = append(rounds[n], row)
+		if row.Group != "" {
+			next[group] = n + 1
+		}
+		if row.Key != "" {
+			next[key] = n + 1
+		}
 	}
-	return round, later
+	return rounds
 }

@@ -3,6 +3,7 @@ package relay
 import (
 	"context"
 	"errors"
+	"maps"
 	"slices"
 	"strings"
 	"time"
@@ -30,7 +31,7 @@ type problem struct {
 // sending is the progress of one page.
 type sending struct {
 	*Relay
-	waiting  waiting
+	waiting  waiting         // of this page alone, because the caller may have passed over later rows of the same lanes
 	taking   map[string]bool // queues
 	problems map[problem][]table.Row
 }
@@ -38,16 +39,21 @@ type sending struct {
 // send adds the jobs of some rows, and deletes those that are confirmed. Each other row has failed or is added to w, or its queue is held
 // for the rest of the sweep.
 func (r *Relay) send(ctx context.Context, rows []table.Row, w waiting) error {
-	s := sending{Relay: r, waiting: w, taking: map[string]bool{}, problems: map[problem][]table.Row{}}
-	for began := time.Now(); len(rows) > 0 && time.Since(began) < pageTime && r.Active(); {
-		var round []table.Row
-		round, rows = nextRound(rows)
-		s.sendRound(ctx, round)
-		rows = slices.DeleteFunc(rows, func(row table.Row) bool { return r.mustWait(row.Entry, w, false) })
+	s := sending{Relay: r, waiting: waiting{}, taking: map[string]bool{}, problems: map[problem][]table.Row{}}
+	var late []table.Row
+	began := time.Now()
+	for _, round := range splitRounds(rows) {
+		round = slices.DeleteFunc(round, func(row table.Row) bool { return r.mustWait(row.Entry, s.waiting, false) })
+		if time.Since(began) < pageTime && r.Active() {
+			s.sendRound(ctx, round)
+		} else {
+			late = append(late, round...)
+		}
 	}
-	for _, row := range rows {
+	for _, row := range late {
 		r.held[scope{queue: row.Entry.Queue}] = time.Now()
 	}
+	maps.Copy(w, s.waiting)
 	if err := r.deleteConfirmed(ctx); err != nil {
 		return err
 	}
@@ -127,6 +133,7 @@ func (s *sending) hold(row table.Row, err error) {
 	switch {
 	case begins(err, "MAXLEN the group "):
 		refused = groupOf(row.Entry)
+		s.waiting.addGroup(row.Entry)
 		s.keepSearching(row.Entry.Queue)
 	case !begins(err, "MAXLEN ") && !begins(err, "PAUSED "):
 		s.lease.hinder()
