@@ -14,6 +14,7 @@ func init() {
 		return c.(*Client).doAll(ctx, commands)
 	}
 	link.IsRefusal = isRefusal
+	link.LacksRoom = lacksRoom
 	link.WorkerOf = func(job any) *link.Worker {
 		if e := job.(*Job).execution; e != nil {
 			return &e.handler.linked

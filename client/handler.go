@@ -97,8 +97,7 @@ func (h *handler) decline(j *Job, options ...any) {
 }
 
 func (h *handler) giveBack(j *Job, options ...any) {
-	first, until := j.lease.stop()
-	h.report(&report{job: j, verdict: verdict{command: "NACK", options: options}, first: first, until: until})
+	h.report(h.newReport(j, verdict{command: "NACK", options: options}, revision{}))
 }
 
 // do calls the function for a job, and tells the broker how it ended, also if the function does not return.
@@ -118,7 +117,10 @@ func (h *handler) do(ctx context.Context, j *Job) {
 		if last == stuck {
 			h.logFor(j).Warn("disqo: a stuck handler has returned", "duration", took)
 		}
-		if !returned {
+		if s := j.suspension(); s != nil {
+			err = s
+			finished = false
+		} else if !returned {
 			err = h.crash(j, p)
 		}
 		if exceeded {
@@ -130,9 +132,9 @@ func (h *handler) do(ctx context.Context, j *Job) {
 		if then := j.execution.then.Load(); then != nil {
 			(*then)()
 		}
-		h.callDone(j, took, err)
+		h.callDone(j, took, j.refusalOr(err))
 	}()
-	handling := &handlerContext{Context: j.lease.ctx}
+	handling := &j.lease.handling
 	err = h.w.Handle(handling, j)
 	returned = true
 	finished = err == nil && !handling.mayHaveGivenUp()
@@ -162,9 +164,13 @@ func (h *handler) conclude(ctx context.Context, j *Job, err error, finished bool
 
 // prepareReport stops the lease of a job whose handler has returned err, and returns its report.
 func (h *handler) prepareReport(j *Job, err error, finished bool) *report {
-	v := h.judge(j.lease.ctx, j, err)
-	first, until := j.lease.stop()
-	return &report{job: j, verdict: v, revision: j.revision, success: finished, first: first, until: until}
+	if s := j.suspension(); s != nil && err == error(s) {
+		return h.suspend(j, s, j.revision)
+	}
+	v := h.judge(j.lease.ctx, j, err) // it may change the revision
+	r := h.newReport(j, v, j.revision)
+	r.success = finished
+	return r
 }
 
 // isReady reports whether the handler could start a job right after its report.

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"sync"
+	"sync/atomic"
 	"time"
 )
 
@@ -14,6 +15,9 @@ type lease struct {
 	job    *Job            // nil once the beats have ended: the runtime may keep their stopped timer
 	ctx    context.Context // of the handler
 	cancel context.CancelCauseFunc
+
+	handling   handlerContext             // ctx, as the handler gets it
+	checkpoint atomic.Pointer[checkpoint] // nil: the job uses no steps
 
 	// Only one beat runs at a time. These fields are its own until stop has waited for it.
 	node  *node         // that renewed the lease last; the one that delivered the job may hang
@@ -43,6 +47,7 @@ func keepLease(ctx context.Context, c *Client, j *Job) *lease {
 	l := &lease{c: c, job: j, node: j.node, retry: usualLease, until: j.got.Add(usualLease)}
 	l.progress.lastBeat = j.got
 	l.ctx, l.cancel = context.WithCancelCause(ctx)
+	l.handling.Context = l.ctx
 	if j.retries() {
 		l.beatAfter(firstBeat)
 	}
@@ -133,6 +138,16 @@ func (l *lease) beatAfter(d time.Duration) {
 		l.due = time.Now().Add(d)
 		l.timer = time.AfterFunc(l.untilBeat(), l.beat)
 	}
+}
+
+// beginBeat reports whether a WORKING may still be sent. If so, stop waits until the caller has called beating.Done.
+func (l *lease) beginBeat() bool {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if !l.stopped {
+		l.beating.Add(1)
+	}
+	return !l.stopped
 }
 
 // untilBeat returns the time until the next beat. The caller holds mu.

@@ -5,10 +5,12 @@ import (
 	"context"
 	"errors"
 	"time"
+
+	"github.com/disqo/disqo/client/internal/stepstate"
 )
 
 const (
-	deployTime  = time.Hour        // after a job was due, in which NotReady uses up no try
+	deployTime  = time.Hour        // after a job was due or its sleep has ended, in which NotReady uses up no try
 	unknownWait = 10 * time.Second // if SHOW does not say when the job was due
 )
 
@@ -34,6 +36,9 @@ func (h *handler) awaitDeploy(ctx context.Context, j *Job, err error) verdict {
 	wait := unknownWait
 	if shown, known := h.show(ctx, j); known {
 		due := time.Unix(shown.numbers["delay"], shown.numbers["ctime"])
+		if woke, _ := stepstate.Waits(j.Body); j.Task() != "" && woke.After(due) {
+			due = woke
+		}
 		now := cmp.Or(shown.numbers["delivered-at"], time.Now().UnixMilli()) // by the broker's clock, if it has noted that
 		wait = time.UnixMilli(now).Sub(due)
 	}

@@ -168,7 +168,7 @@ func (h *handler) outlast(ctx context.Context, j *Job, shown fields, known bool,
 	}
 	ttl := min(whole(d)+h.w.Client.defaultsOf(ctx, j.Queue).ttl, math.MaxUint32)
 	j.revision.ttl = max(j.revision.ttl, time.Duration(ttl)*time.Second)
-	j.revision.instead = func() verdict { return h.replace(ctx, j, shown, d) }
+	j.revision.instead = func(error) verdict { return h.replace(ctx, j, shown, d) }
 }
 
 // replace is the verdict for a delayed job whose TTL the broker cannot extend, as in version 0.3. The job's group does not rest: that

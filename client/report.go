@@ -31,6 +31,20 @@ type report struct {
 	accepted bool // a node has replied that the report has had its effect
 }
 
+// newReport stops the lease of a job, and returns a report that also saves its steps.
+func (h *handler) newReport(j *Job, v verdict, changes revision) *report {
+	steps := j.lease.checkpoint.Load()
+	if steps != nil && v.command == "BURY" {
+		steps.beforeBury()
+	}
+	r := &report{job: j, verdict: v, revision: changes}
+	r.first, r.until = j.lease.stop()
+	if steps != nil && v.command == "NACK" {
+		steps.revise(r)
+	}
+	return r
+}
+
 // backlog has the reports that a worker repeats in the background.
 type backlog struct {
 	slots     chan struct{}
@@ -143,7 +157,7 @@ func (h *handler) simplify(r *report, err error) bool {
 	case short != nil:
 		r.options = short
 	case unrevised && r.revision.instead != nil:
-		r.verdict = r.revision.instead()
+		r.verdict = r.revision.instead(err)
 		r.revision = revision{}
 	case unrevised:
 		log.Error("disqo: a job is given back without its new body and TTL")

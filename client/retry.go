@@ -21,7 +21,7 @@ type revision struct {
 	ttl  time.Duration
 
 	// instead returns the verdict in case the broker refuses the revision. If it is nil, the job is given back unchanged.
-	instead func() verdict
+	instead func(refusal error) verdict
 }
 
 // options returns the options that a command gets for the revision.

@@ -85,10 +85,19 @@ func (r *run) abandon() {
 			e := j.execution
 			j.lease.end(ErrStopped)
 			e.leaveIsolation()
+			s := j.suspension()
 			if left.phase == running {
-				e.handler.count(j, interrupted, time.Since(e.began))
+				outcome := interrupted
+				if s != nil {
+					outcome = s.outcome
+				}
+				e.handler.count(j, outcome, time.Since(e.began))
 			}
-			if !left.reported {
+			switch {
+			case left.reported:
+			case s != nil:
+				e.handler.report(e.handler.suspend(j, s, revision{}))
+			default:
 				r.logFor(j).Warn("disqo: a job is given back, because the worker stops and its handler has not returned")
 				e.handler.giveBack(j, "FREE")
 			}

@@ -48,11 +48,15 @@ func (e *execution) failOverdue(limit time.Duration) error {
 		h.count(j, interrupted, time.Since(e.began))
 		return nil
 	}
+	if s := j.suspension(); s != nil && !s.overdue { // the handler has ignored it
+		h.count(j, s.outcome, time.Since(e.began))
+		h.report(h.suspend(j, s, revision{}))
+		return s
+	}
 	h.count(j, failed, time.Since(e.began))
 	err := fmt.Errorf("%w of %s s", ErrTimeLimit, strconv.FormatFloat(limit.Seconds(), 'f', -1, 64))
 	v := h.fail(context.WithoutCancel(h.handling), j, err)
-	first, until := j.lease.stop()
-	h.report(&report{job: j, verdict: v, first: first, until: until})
+	h.report(h.newReport(j, v, revision{}))
 	return err
 }
 

@@ -103,7 +103,7 @@ func (b *Broker) Close() error {
 // If a task.App has this client, EnqueueTx inserts its row and also adds the job at once, in place of the relay.
 func (b *Broker) Client(t testing.TB) *client.Client {
 	c := b.connect()
-	link.TestClients.Store(c, nil)
+	link.TestClients.Store(c, b.Now)
 	t.Cleanup(func() {
 		link.TestClients.Delete(c)
 		_ = c.Close()

@@ -8,6 +8,7 @@ import (
 	"regexp"
 	"slices"
 	"sync/atomic"
+	"testing"
 	"time"
 
 	"github.com/disqo/disqo/client"
@@ -21,11 +22,35 @@ const clockMovesMax = 10_000
 // RunTasks runs the tasks in the queues of app's worker, one at a time, until none is left or ctx ends. That includes batches, and the
 // tasks that tasks enqueue. If only delayed tasks remain, it moves the clock to the next one.
 //
+// A task that sleeps counts as delayed, and its sleep ends by that clock.
+//
 // It stops at the first task that fails, and returns its error. Call it again to run the retry. The client of app must be one for b.
 func (b *Broker) RunTasks(ctx context.Context, app *task.App) error {
-	ctx, stop := context.WithCancelCause(ctx)
+	return b.runTasks(ctx, app, time.Time{})
+}
+
+// RunTasksFor is like [Broker.RunTasks], but lets only this much time pass on the broker's clock. The tasks that are due later stay, so the test
+// can look at a task that sleeps, or cancel it. With 0, it runs only the tasks that are due now.
+func (b *Broker) RunTasksFor(ctx context.Context, app *task.App, d time.Duration) error {
+	return b.runTasks(ctx, app, b.Now().Add(d))
+}
+
+// RetryDead puts a dead task back into its queue, as the dashboard does. It goes on at the step that has failed.
+func (b *Broker) RetryDead(t testing.TB, id string) {
+	t.Helper()
+	c := b.connect()
+	defer c.Close()
+	if kicked, err := c.Do(t.Context(), "KICKJOB", id); err != nil {
+		t.Fatal(err)
+	} else if kicked != int64(1) {
+		t.Fatalf("disqotest: job %s is not dead", id)
+	}
+}
+
+func (b *Broker) runTasks(ctx context.Context, app *task.App, end time.Time) error {
+	ctx, stop := context.WithCancelCause(context.WithValue(ctx, link.TestClockKey{}, b.Now))
 	defer stop(nil)
-	r := &taskRun{broker: b, client: b.connect(), worker: app.Worker(), ended: make(chan struct{}, 1)}
+	r := &taskRun{broker: b, client: b.connect(), worker: app.Worker(), end: end, ended: make(chan struct{}, 1)}
 	defer r.client.Close()
 	r.observe(stop)
 	stopped := make(chan struct{})
@@ -48,6 +73,7 @@ type taskRun struct {
 	broker  *Broker
 	client  *client.Client
 	worker  *client.Worker
+	end     time.Time // by the broker's clock; zero: none
 	running atomic.Bool
 	ended   chan struct{} // has a value if a task has ended since drain last looked
 }
@@ -75,7 +101,7 @@ func (r *taskRun) observe(fail func(error)) {
 // lookPause is after how long drain looks again although no task has ended, because the test may have deleted one.
 const lookPause = 100 * time.Millisecond
 
-// drain returns nil when the worker's queues are empty.
+// drain returns nil when the worker's queues are empty, or the time is over.
 func (r *taskRun) drain(ctx context.Context) error {
 	for moves := 0; moves < clockMovesMax; {
 		jobs, err := r.pending(ctx)
@@ -91,15 +117,29 @@ func (r *taskRun) drain(ctx context.Context) error {
 			case <-r.ended:
 			case <-time.After(lookPause):
 			}
-		case len(jobs) == 0:
+		case !r.advance(jobs):
 			return nil
 		default:
-			next := slices.MinFunc(jobs, func(a, b job) int { return cmp.Compare(a.dueIn, b.dueIn) })
-			r.broker.Advance(next.dueIn + time.Millisecond)
 			moves++
 		}
 	}
 	return fmt.Errorf("disqotest: tasks remain after %d moves of the clock: one may enqueue or postpone itself for ever", clockMovesMax)
+}
+
+// advance moves the clock to the first of the delayed jobs. If none is due before the end, it moves the clock there, and returns false.
+func (r *taskRun) advance(delayed []job) bool {
+	left := r.end.Sub(r.broker.Now())
+	if len(delayed) > 0 {
+		next := slices.MinFunc(delayed, func(a, b job) int { return cmp.Compare(a.dueIn, b.dueIn) })
+		if r.end.IsZero() || next.dueIn <= left {
+			r.broker.Advance(next.dueIn + time.Millisecond)
+			return true
+		}
+	}
+	if left > 0 {
+		r.broker.Advance(left)
+	}
+	return false
 }
 
 // pending returns the unfinished jobs in the worker's queues. One job stands for a backlog, which would take long to list.

@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"slices"
+	"sync"
 	"time"
 
 	"github.com/disqo/disqo/client"
@@ -88,7 +89,7 @@ func (a *App) run(ctx context.Context, j *client.Job) error {
 	if t.timeLimit > 0 {
 		j.LimitTime(t.timeLimit)
 	}
-	ctx = context.WithValue(ctx, runKey{}, &Run{Job: j, Counts: counts})
+	ctx = context.WithValue(ctx, runKey{}, &running{Run: Run{Job: j, Counts: counts}, app: a})
 	return through(ctx, a.OnRun, m, func(ctx context.Context) error { return t.run(ctx, m.Args) })
 }
 
@@ -98,12 +99,20 @@ type Run struct {
 	Counts      *Counts // of the batch, if this is its final task; otherwise nil
 }
 
+// running is what the context of a task has under runKey.
+type running struct {
+	Run
+	app     *App
+	opening sync.Once
+	journal *journal // nil until the task uses steps
+}
+
 type runKey struct{}
 
 // Current returns the run to which a task's context belongs. If a test calls the function directly, it is an empty run.
 func Current(ctx context.Context) *Run {
-	if r, ok := ctx.Value(runKey{}).(*Run); ok {
-		return r
+	if r, ok := ctx.Value(runKey{}).(*running); ok {
+		return &r.Run
 	}
 	return &Run{Job: &client.Job{}}
 }

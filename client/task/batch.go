@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/disqo/disqo/client"
 	"github.com/disqo/disqo/client/internal/link"
 )
 
@@ -38,10 +39,32 @@ type Counts struct {
 // The batch is one job, which a worker of the final task's queue follows in the background. The options of that job can be [Queue], [Delay],
 // [At], [Priority], [Unique] and [CleanUp]. Its priority is also that of the tasks that have none. The tasks themselves cannot have keys.
 func (a *App) Batch(ctx context.Context, tasks []Call, then Call, options ...Option) (*BatchHandle, error) {
+	state, err := a.newBatch(ctx, tasks)
+	if err != nil {
+		return nil, err
+	}
+	final, err := a.partOf(ctx, then)
+	if err != nil {
+		return nil, fmt.Errorf("the final task of the batch: %w", err)
+	}
+	state.Then = &final
+	o, err := batchOptions(final.Queue, options)
+	if err != nil {
+		return nil, err
+	}
+	id, err := a.addBatch(ctx, state, o)
+	if err != nil {
+		return nil, err
+	}
+	return a.BatchHandle(id), nil
+}
+
+// newBatch returns the state of a batch without a final task.
+func (a *App) newBatch(ctx context.Context, tasks []Call) (*batchState, error) {
 	if len(tasks) > MaxBatch {
 		return nil, fmt.Errorf("disqo: a batch takes at most %d tasks, not %d: let each task handle several items", MaxBatch, len(tasks))
 	}
-	state := batchState{Counts: Counts{Total: len(tasks)}, Parts: []part{}, Waiting: []string{}}
+	state := &batchState{Counts: Counts{Total: len(tasks)}, Parts: []part{}, Waiting: []string{}}
 	for i, call := range tasks {
 		p, err := a.partOf(ctx, call)
 		if err != nil {
@@ -50,27 +73,23 @@ func (a *App) Batch(ctx context.Context, tasks []Call, then Call, options ...Opt
 		p.First = i
 		state.appendPart(p)
 	}
-	var err error
-	state.Then, err = a.partOf(ctx, then)
-	if err != nil {
-		return nil, fmt.Errorf("the final task of the batch: %w", err)
-	}
-	o, err := batchOptions(state.Then.Queue, options)
-	if err != nil {
-		return nil, err
-	}
+	return state, nil
+}
+
+// addBatch adds the job of a batch, with options from batchOptions.
+func (a *App) addBatch(ctx context.Context, state *batchState, o options, more ...client.Option) (id string, err error) {
 	state.CleanUp = o.cleanUp
 	o.Priority = state.prioritize(o.Priority, o.queue)
 	o.Keep = max(seconds(batchKeep), link.QueueKeep(ctx, a.Client, o.queue))
 	body, err := state.body()
 	if err != nil {
-		return nil, err
+		return "", err
 	}
-	id, err := a.Client.Add(ctx, o.queue, body, o.forAdd()...)
+	id, err = a.Client.Add(ctx, o.queue, body, append(o.forAdd(), more...)...)
 	if err != nil {
-		return nil, fmt.Errorf("disqo: cannot add a batch of %d tasks and %d bytes: %w", len(tasks), len(body), err)
+		return "", fmt.Errorf("disqo: cannot add a batch of %d tasks and %d bytes: %w", state.Total, len(body), err)
 	}
-	return a.BatchHandle(id), nil
+	return id, nil
 }
 
 // partOf returns a part with one task.
@@ -134,7 +153,9 @@ func (s *batchState) prioritize(given *uint32, queue string) *uint32 {
 	for i := range s.Parts {
 		apply(&s.Parts[i])
 	}
-	apply(&s.Then)
+	if s.Then != nil {
+		apply(s.Then)
+	}
 	return own
 }
 

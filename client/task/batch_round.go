@@ -179,9 +179,9 @@ func (b *followed) giveUp(ctx context.Context) (roundEnd, error) {
 	return over, nil
 }
 
-// finish adds the final task, and acknowledges the batch.
+// finish adds the final task if there is one, and acknowledges the batch.
 func (b *followed) finish(ctx context.Context) error {
-	if !b.finalAdded {
+	if b.state.Then != nil && !b.finalAdded {
 		if err := b.addFinal(ctx); err != nil {
 			return fmt.Errorf("cannot add the final task of the batch to queue %q: %w", b.state.Then.Queue, err)
 		}

@@ -16,8 +16,8 @@ const (
 // batchState is the arguments of a batch's job. Other languages read and write it too, and so does version 0.6, which drops the optional fields.
 type batchState struct {
 	Counts
-	Changed int64    `json:"changed"` // in seconds since 1970
-	Then    part     `json:"then"`
+	Changed int64    `json:"changed"`          // in seconds since 1970
+	Then    *part    `json:"then"`             // nil in the batch of a step
 	Parts   []part   `json:"parts"`            // not yet added
 	Waiting []string `json:"waiting"`          // IDs that are not yet counted
 	Failed  []string `json:"failed,omitempty"` // IDs of the first dead tasks
@@ -59,7 +59,9 @@ func (s *batchState) parse(args json.RawMessage) error {
 	if tasks := s.Done + s.Dead + s.Unknown + s.remaining(); tasks != s.Total {
 		return fmt.Errorf("it has %d tasks, but a total of %d", tasks, s.Total)
 	}
-	if len(s.Then.Bodies) != 1 || !strings.HasSuffix(s.Then.Bodies[0], "}") {
+	isOfStep := s.Then == nil && s.Total > 0
+	hasFinal := s.Then != nil && len(s.Then.Bodies) == 1 && strings.HasSuffix(s.Then.Bodies[0], "}")
+	if !isOfStep && !hasFinal {
 		return errors.New("it has no final task")
 	}
 	return nil

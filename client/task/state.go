@@ -4,10 +4,12 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
+	"time"
 
 	"github.com/redis/go-redis/v9"
 
 	"github.com/disqo/disqo/client"
+	"github.com/disqo/disqo/client/internal/stepstate"
 )
 
 // State says where a task or a batch is.
@@ -16,7 +18,7 @@ type State string
 // The states.
 const (
 	StateQueued   State = "queued"   // it waits for a worker
-	StateDelayed  State = "delayed"  // it waits until it is due
+	StateDelayed  State = "delayed"  // it waits until it is due, sleeps, or waits for the batch of a step
 	StateRunning  State = "running"  // a worker has it, or a lost worker's lease has not yet expired
 	StateRetrying State = "retrying" // it has failed or postponed itself, and waits for its next try
 	StateDone     State = "done"     // it has succeeded, and is kept
@@ -36,14 +38,14 @@ func (h *Handle) State(ctx context.Context) (State, error) {
 	case err != nil:
 		return "", err
 	}
-	return stateOf(shown), nil
+	return stateOf(shown, clockOf(ctx, h.client)()), nil
 }
 
 // State is like [Handle.State]. A batch is running from its first delivery to its end.
 func (b *BatchHandle) State(ctx context.Context) (State, error) { return b.app.Handle(b.ID).State(ctx) }
 
 // stateOf reads a reply to SHOW FULL.
-func stateOf(shown any) State {
+func stateOf(shown any, now time.Time) State {
 	switch state := field(shown, "state"); {
 	case state == "finished" || state == "acked":
 		return endState(field(shown, "outcome"))
@@ -53,10 +55,20 @@ func stateOf(shown any) State {
 		return StateRunning
 	case state != "delayed":
 		return StateQueued
-	case field(shown, "backing-off") == int64(1):
+	case field(shown, "backing-off") == int64(1) && !isAsleep(shown, now):
 		return StateRetrying
 	}
 	return StateDelayed
+}
+
+// isAsleep reports whether a task that was given back sleeps, or waits for a batch.
+func isAsleep(shown any, now time.Time) bool {
+	body, _ := field(shown, "body").(string)
+	end, waitsForBatch := stepstate.Waits([]byte(body))
+	if field(shown, "tries") == int64(0) { // the delay was rounded up; after a failure, this second may be a back-off instead
+		end = end.Add(time.Second)
+	}
+	return waitsForBatch || end.After(now)
 }
 
 // endState gets nil for a job without KEEP, which the nodes are about to forget.

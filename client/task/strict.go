@@ -78,10 +78,16 @@ func argumentsOf(path []reflect.Type, required bool) (all []argument) {
 		}
 		mayBeOmitted := slices.ContainsFunc(strings.Split(options, ","), func(o string) bool { return o == "omitempty" || o == "omitzero" })
 		a.required = required && !isPointer && !mayBeOmitted
-		a.nullable = slices.Contains([]reflect.Kind{reflect.Slice, reflect.Map, reflect.Interface}, t.Kind()) || reflect.PointerTo(t).Implements(unmarshaler)
+		a.nullable = isNullable(t)
 		all = append(all, a)
 	}
 	return all
+}
+
+// isNullable reports whether null is a value of a type.
+func isNullable(t reflect.Type) bool {
+	kinds := []reflect.Kind{reflect.Pointer, reflect.Slice, reflect.Map, reflect.Interface}
+	return slices.Contains(kinds, t.Kind()) || reflect.PointerTo(t).Implements(unmarshaler)
 }
 
 // isHidden reports whether encoding/json ignores a field because another one has its name. The least deep one wins, and then a tagged one.

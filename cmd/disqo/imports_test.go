@@ -180,7 +180,7 @@ func TestBrokersInTestsHaveFourThreads(t *testing.T) {
 func TestClientNeedsNoModuleOfTheBroker(t *testing.T) {
 	t.Parallel()
 	light := []string{"./client", "./client/brokerurl", "./client/task", "./client/internal/link", "./client/internal/pace",
-		"./client/internal/taskname", "./server/tests/examples"}
+		"./client/internal/stepstate", "./client/internal/taskname", "./server/tests/examples"}
 	for _, p := range goList[pkg](t, "GOOS=linux", light...) {
 		for _, imported := range slices.Concat(p.Imports, p.TestImports, p.XTestImports) {
 			isStandard := !strings.Contains(imported, ".")

@@ -27,6 +27,9 @@ var (
 	// IsRefusal reports whether an error is a reply of the broker that neither another node nor free memory would change.
 	IsRefusal func(err error) bool
 
+	// LacksRoom reports whether a paused or full queue, or a full cluster, has refused a follow-up of a handler.
+	LacksRoom func(err error) bool
+
 	// WorkerOf returns the worker that runs a *client.Job, or nil if a test has made the job.
 	WorkerOf func(job any) *Worker
 
@@ -51,5 +54,9 @@ type Worker struct {
 // TestRunKey is a key in the context of a worker that disqotest.RunTasks runs. Its value is a func(error), which ends that run with an error.
 type TestRunKey struct{}
 
-// TestClients has the clients of package disqotest as keys. No relay serves their broker, so package task adds the jobs of the outbox itself.
+// TestClockKey is a key in the same context. Its value is a func() time.Time, which reads the broker's clock.
+type TestClockKey struct{}
+
+// TestClients has the clients of package disqotest as keys, each with such a clock. No relay serves their broker, so package task adds the jobs
+// of the outbox itself.
 var TestClients sync.Map
