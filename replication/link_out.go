@@ -96,6 +96,7 @@ func (p *peer) exchangeHellos(nc net.Conn, out *outbox) (*link, error) {
 		return nil, err
 	}
 	k.boot = other.Boot
+	p.kinds.Store(uint32(other.Kinds))
 	p.recordReply(time.Since(began))
 	out.noteRoundTrip(time.Since(began))
 	return k, nil

@@ -39,6 +39,7 @@ type peer struct {
 	closedAt     atomic.Int64         // ms; see LinkState.ClosedAt
 	declined     atomic.Bool          // the peer has answered the last dial, but there is no link
 	inboundAt    atomic.Int64         // ms: when the peer's own link last brought something
+	kinds        atomic.Uint32        // see LinkState.Kinds
 	uncounted    atomic.Bool          // the last reply is no answer yet; changed under mu
 
 	inbound atomic.Pointer[inboundLink] // the latest link of the peer; may be nil

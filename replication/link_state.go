@@ -18,6 +18,7 @@ type LinkState struct {
 	Delayed  bool          // the peer is behind with reading bulk, although the window may have room
 	Session  uint64        // identifies the link; the peer's Receive gets the same number. 0 without a link
 	Boot     uint64        // identifies the peer's process, see Hello; 0 without a link
+	Kinds    uint8         // from the hello of the latest link, which may have ended; 0 if there was none
 
 	// Refused says that the peer's process seems to be gone: a dial was refused, a proxy hung up, or another node answered. It stays
 	// true until a link works in either direction.
@@ -53,6 +54,7 @@ func (l *Links) State(id nodeset.ID) LinkState {
 		s.Refused = p.refused.Load()
 		s.ClosedAt = unit.Millis(p.closedAt.Load())
 	}
+	s.Kinds = uint8(p.kinds.Load())
 	return s
 }
 

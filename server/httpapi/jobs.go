@@ -146,7 +146,7 @@ func jobCommand(verb, id string, p map[string]string) ([][]byte, error) {
 	return withCluster(cmd, p)
 }
 
-// withNewBody adds the body of the request to a NACK, if the parameter newbody says so.
+// withNewBody adds the body of the request to a NACK or WORKING, if the parameter newbody says so.
 func (g gateway) withNewBody(w http.ResponseWriter, r *http.Request, cmd [][]byte, p map[string]string) ([][]byte, error) {
 	if on, err := boolParameter(p, "newbody", false); err != nil || !on {
 		return cmd, err

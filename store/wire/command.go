@@ -46,7 +46,7 @@ type Command struct {
 	Failed   bool   // ACKJOB reports a failure, and Text is its reason
 	Priority uint32 // of PROMOTE
 	Text     []byte // the reason of NACK and BURY, the result of ACKJOB, or the progress of WORKING; nil: there is none
-	Body     []byte // NACK gives the job this one; nil: it keeps its body
+	Body     []byte // NACK or WORKING gives the job this one; nil: it keeps its body
 	TTL      uint32 // NACK lets the job live at least so many seconds from now
 
 	Unfinished bool // DELJOB spares jobs that have ended

@@ -60,6 +60,7 @@ const (
 	KindTagged   // no message has it; version 0.6 sends tagged fields only to nodes that know it
 	KindCoverage // see Coverage
 	KindErase    // see Erase
+	KindSave     // no message has it; the nodes that know it understand WORKING BODY
 	endOfKinds
 )
 

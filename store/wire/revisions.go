@@ -5,7 +5,7 @@ import (
 	"github.com/disqo/disqo/store/nodeset"
 )
 
-// Revised brings a holder the body and the TTL that NACK has given a job.
+// Revised brings a holder the body and the TTL that NACK or WORKING has given a job.
 type Revised struct {
 	ID       jobid.ID
 	Revision uint64

@@ -28,7 +28,7 @@ const (
 	TakesCluster                    // takes a word CLUSTER, BCAST or LOCAL more than Arity says
 	TakesBoth                       // takes FULL and CLUSTER together, too
 	TakesResult                     // takes a word WITHRESULT more than Arity says
-	TakesProgress                   // takes the word PROGRESS and a text more than Arity says
+	TakesTexts                      // takes the words PROGRESS and BODY, each with a text, more than Arity says
 	NamesQueue                      // its first argument is a queue
 	NamesJobs                       // its first arguments are ids of jobs
 	NamesChannel                    // its first argument is a channel

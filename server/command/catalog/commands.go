@@ -114,8 +114,8 @@ var Commands = []Command{
 		"NACK id [id ...] [DELAY s] [FREE] [YIELD] [GROUP] [REASON text] [TTL s] [BODY text]",
 	}},
 	{Name: "dequeue", Arity: -1, Flags: Write | Fast | NamesJobs, ACL: ACL{"consume", 9}},
-	{Name: "working", Arity: 2, Flags: Write | Fast | TakesProgress | NamesJobs, ACL: ACL{"consume", 6}, Usage: []string{
-		"WORKING id [PROGRESS text]",
+	{Name: "working", Arity: 2, Flags: Write | Fast | TakesTexts | NamesJobs, ACL: ACL{"consume", 6}, Usage: []string{
+		"WORKING id [PROGRESS text] [BODY text]",
 	}},
 	{Name: "pause", Arity: -3, Flags: ReadOnly | Fast | NamesQueue, ACL: ACL{"admin", 24}, Usage: []string{
 		"PAUSE queue NONE|IN|OUT|ALL|STATE [BCAST]",

@@ -20,7 +20,7 @@ func ValidArgCount(c *catalog.Command, args [][]byte) bool {
 		return fullFirst || scopeFirst
 	}
 	if n != c.Arity+1 {
-		return n == c.Arity || n == c.Arity+2 && namesProgress(c, args)
+		return n == c.Arity || (n == c.Arity+2 || n == c.Arity+4) && namesText(c, args)
 	}
 	full := c.Flags&catalog.TakesFull != 0 && arg.Is(args[n-1], "FULL")
 	cluster := c.Flags&catalog.TakesCluster != 0 && arg.ScopeOf(args[n-1]) != arg.ScopeUnset
@@ -28,9 +28,9 @@ func ValidArgCount(c *catalog.Command, args [][]byte) bool {
 	return full || cluster || result
 }
 
-// namesProgress reports whether a command has the option PROGRESS, with or without its text.
-func namesProgress(c *catalog.Command, args [][]byte) bool {
-	return c.Flags&catalog.TakesProgress != 0 && len(args) > c.Arity && arg.Is(args[c.Arity], "PROGRESS")
+// namesText reports whether a command has the option PROGRESS or BODY, with or without its text.
+func namesText(c *catalog.Command, args [][]byte) bool {
+	return c.Flags&catalog.TakesTexts != 0 && len(args) > c.Arity && (arg.Is(args[c.Arity], "PROGRESS") || arg.Is(args[c.Arity], "BODY"))
 }
 
 // goesWithFull reports whether a word names a scope that the command takes together with FULL.
@@ -46,7 +46,7 @@ func goesWithFull(c *catalog.Command, word []byte) bool {
 func ArgCountError(c *catalog.Command, args [][]byte) string {
 	text := fault.Reply("ERR wrong number of arguments for '" + c.Name + "' command")
 	hasExtraWord := c.Flags&(catalog.TakesFull|catalog.TakesCluster|catalog.TakesResult) != 0 && len(args) == c.Arity+1
-	if hasExtraWord || namesProgress(c, args) {
+	if hasExtraWord || namesText(c, args) {
 		text = arg.UsageError(text, strings.ToUpper(c.Name), args, c.Arity)
 	}
 	return string(text)

@@ -64,3 +64,40 @@ func mixedCauses(t *testing.T, origin, other *servertest.Client) {
 	require.Equal(t, one, other.Do("BURY", sooner, "REASON", "HTTP 410"))
 	require.Equal(t, []any{sooner}, search("SAMECAUSE", "HTTP 410"))
 }
+
+// An owner of 0.6 would drop the body and report success. The refusal lasts while that node is down, and ends with its upgrade.
+func TestMixedClusterRefusesWorkingBody(t *testing.T) {
+	t.Parallel()
+	old := releasedBinary(t, latest)
+	today := servertest.Binary(t)
+	nodes := startCluster(t, withLog, today, old)
+	c := nodes[0].dial(t)
+	deliveries := map[string]string{}
+	for i, n := range nodes {
+		queue := fmt.Sprint("at", i)
+		owner := n.dial(t)
+		owner.Job(queue, "old", "REPLICATE", "2", "RETRY", "600")
+		id, token := fetch(t, owner, queue)
+		deliveries[id] = fmt.Sprint(id, ":", token)
+	}
+	requireRefusals := func() {
+		for id, delivery := range deliveries {
+			require.Regexp(t, "^-ERR WORKING BODY needs version 0.7 on all nodes", c.Do("WORKING", delivery, "BODY", "new"))
+			require.Equal(t, "old", c.Fields("SHOW", id)["body"])
+		}
+	}
+	requireRefusals()
+	require.NoError(t, nodes[1].Stop())
+	requireRefusals()
+
+	nodes[1].start(t, today)
+	nodes.awaitLinks(t)
+	for id, delivery := range deliveries {
+		awaitReply(t, c, ":600\r\n", "WORKING", delivery, "BODY", "new")
+		awaitField(t, nodes[1].dial(t), id, "body", "new")
+	}
+	nodes[1].restart(t, old)
+	for id := range deliveries {
+		awaitField(t, nodes[1].dial(t), id, "body", "new")
+	}
+}

@@ -10,16 +10,16 @@ import (
 	"github.com/disqo/disqo/store/wire"
 )
 
-// This file gives jobs other bodies and longer TTLs with NACK, and checks that each delivery has the latest body.
+// This file gives jobs other bodies with NACK and WORKING, and longer TTLs with NACK, and checks that each delivery has the latest body.
 
 // newBody is a body that a node has given a job.
 type newBody struct {
 	text   string
 	at     unit.Millis
-	id     jobid.ID // that the NACK has named
+	id     jobid.ID // that the command has named
 	behind bool     // a separated node had moved the job by then, and given it another id
 
-	by        *proc // that ran the NACK
+	by        *proc // that ran the command
 	confirmed bool  // its client has a reply that is no error
 }
 
@@ -33,6 +33,15 @@ func (c *clients) drawRevision(j *job) (words []string) {
 		words = append(words, "BODY", fmt.Sprintf("%d-retry%d%s", j.number, len(j.requests), strings.Repeat("y", int(draw(93)%uint64(c.s.profile.body)))))
 	}
 	return words
+}
+
+// drawSave draws the option BODY of a WORKING with a token.
+func (c *clients) drawSave(j *job) []string {
+	draw := mix(c.s.o.Seed, uint64(j.number), uint64(len(j.requests)), 94)
+	if draw%4 == 0 {
+		return nil
+	}
+	return []string{"BODY", fmt.Sprintf("%d-step%d%s", j.number, len(j.requests), strings.Repeat("z", int(draw/4%uint64(c.s.profile.body))))}
 }
 
 // beginRevision notes the body and the TTL of a command, because the node may deliver the job at once. The caller must call finish
@@ -68,7 +77,7 @@ func (j *job) confirmBody(options []string) {
 	}
 }
 
-// dueBody returns the latest new body that a delivery with this text must respect, or nil. A NACK may have had no effect if its node
+// dueBody returns the latest new body that a delivery with this text must respect, or nil. A command may have had no effect if its node
 // crashed and its client got no confirmation.
 func (j *job) dueBody(text string) *newBody {
 	for i, b := range slices.Backward(j.newBodies) {
@@ -79,19 +88,19 @@ func (j *job) dueBody(text string) *newBody {
 	return nil
 }
 
-// checkBody checks that a delivery has the body of the latest NACK that has changed the job.
+// checkBody checks that a delivery has the body of the latest command that has changed the job.
 func (c *clients) checkBody(j *job, d *delivery, body string) {
 	s := c.s
 	latest := j.dueBody(body)
 	if latest == nil {
 		return
 	}
-	if latest.behind && d.id != latest.id { // like an acknowledgement, a NACK concerns only its id and later ones
+	if latest.behind && d.id != latest.id { // like an acknowledgement, a new body concerns only its id and later ones
 		return
 	}
 	// Without a fault, the body arrives before the job, so even news on its way is no excuse.
 	disturbed := s.faultAtHolder(j, anyFault|requeuing|restarting, min(j.agreedAt, latest.at)) != ""
 	if s.violates("body", j, body != latest.text, s.mayNotKnow(j, latest.at).when(disturbed), s.mayMissMove(j)) {
-		s.failAfterEvent("body", j, "node %d delivers %v with the body %.20s, %d ms after NACK has made it %.20s", d.by.num, j, body, s.now-latest.at, latest.text)
+		s.failAfterEvent("body", j, "node %d delivers %v with the body %.20s, %d ms after a command has made it %.20s", d.by.num, j, body, s.now-latest.at, latest.text)
 	}
 }

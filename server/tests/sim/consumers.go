@@ -148,7 +148,10 @@ func (c *clients) consume(w *consumer, all []*delivery) {
 	}
 	switch draw(44) % 16 {
 	case 0: // the consumer hangs
-	case 14, 15: // it does so after a renewal
+	case 14: // it does so after a renewal
+		later(soon, wire.OpWorking)
+	case 15: // or after several, as between the steps of a task
+		later(soon/2, wire.OpWorking)
 		later(soon, wire.OpWorking)
 	case 1, 2, 13:
 		later(soon, wire.OpNack)

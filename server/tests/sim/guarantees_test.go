@@ -48,7 +48,7 @@ var proofs = map[string][]proof{
 	},
 	"Returned jobs": {
 		{"nack", planted.DroppedNack}, {"body", planted.StaleBody}, {"nack", planted.LocalCommand}, {"held", planted.DroppedNack},
-		{consumerCheck, planted.OrphanedLease},
+		{consumerCheck, planted.OrphanedLease}, {"body", planted.DroppedSave},
 	},
 	"Dead jobs": {
 		{"died", planted.HastyDeath}, {"tries", planted.UncountedTry}, {"stays dead", planted.UntoldDeath},

@@ -39,7 +39,7 @@ type job struct {
 	delivered    int           // how often clients received it
 	lease        lease         // of its latest delivery
 	onNext       func()        // is called when another consumer gets it; may be nil
-	newBodies    []newBody     // that NACKs have given it
+	newBodies    []newBody     // that NACK and WORKING have given it
 	nacked       unit.Millis   // when a node last ran a NACK
 	forgiven     []unit.Millis // when nodes have accepted ENQUEUE or NACK FREE
 	kickedAt     unit.Millis   // when one last put it back

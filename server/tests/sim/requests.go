@@ -128,6 +128,9 @@ func (c *clients) command(p *proc, op wire.Op, deliveries ...*delivery) {
 		if op == wire.OpNack && len(requests) == 1 {
 			options = append(options, c.drawRevision(requests[0].j)...)
 		}
+		if op == wire.OpWorking && requests[0].token != 0 {
+			options = c.drawSave(requests[0].j)
+		}
 		if j := requests[0].j; op == wire.OpAck && len(requests) == 1 && chance(20, c.s.o.Seed, uint64(j.number), 85) {
 			options = []string{"FAILED", "for good"}
 		}
@@ -217,7 +220,7 @@ func (c *clients) noteReply(r *request, reply string) {
 	s := c.s
 	j := r.j
 	switch {
-	case r.op == wire.OpNack && !isError(reply):
+	case (r.op == wire.OpNack || r.op == wire.OpWorking) && !isError(reply):
 		j.confirmBody(r.options)
 	case r.op == wire.OpAck && isError(reply):
 		s.in(second, func() { c.command(r.at, wire.OpAck, r.d) })

@@ -34,11 +34,13 @@ func (s *Shard) deliverableSince(h jobid.Handle) unit.Millis {
 // token is that of the delivery, or 0. ErrTooLate keeps a broken consumer from holding a job that it
 // does not have. The token of the latest delivery proves that it has the job, so it may go on until the TTL ends.
 func (s *Shard) WorkingOn(now unit.Millis, id *jobid.ID, token int64, fx *model.Effects) (retry uint32, err error) {
-	return s.workingWithProgress(now, id, token, nil, fx)
+	return s.working(now, id, token, &wire.Command{}, fx)
 }
 
-// workingWithProgress is WorkingOn for a consumer that may report its progress. With nil, the job keeps its progress text.
-func (s *Shard) workingWithProgress(now unit.Millis, id *jobid.ID, token int64, progress []byte, fx *model.Effects) (retry uint32, err error) {
+// working is WorkingOn for a command that may have a progress text, or a new body.
+//
+// Invariant: the body has changed if and only if a lease is returned.
+func (s *Shard) working(now unit.Millis, id *jobid.ID, token int64, command *wire.Command, fx *model.Effects) (retry uint32, err error) {
 	h := s.Table.Handle(id)
 	if h == 0 {
 		return 0, model.ErrNoJob
@@ -54,8 +56,14 @@ func (s *Shard) workingWithProgress(now unit.Millis, id *jobid.ID, token int64, 
 		return 0, model.ErrTooLate
 	}
 	if j.Retry() == 0 || planted.Is(planted.IgnoredWorking) {
-		s.noteProgress(h, progress)
+		s.noteProgress(h, command.Text)
 		return j.Retry(), nil
+	}
+	if command.Body != nil && !planted.Is(planted.DroppedSave) {
+		if err := s.checkBody(h, command.Body); err != nil {
+			return 0, err
+		}
+		s.revise(now, h, &Refusal{Body: command.Body}, fx)
 	}
 	c := s.Table.Copies(h)
 	s.Table.KeepRun(h, j)
@@ -66,7 +74,7 @@ func (s *Shard) workingWithProgress(now unit.Millis, id *jobid.ID, token int64, 
 		}
 	}
 	tell := s.Queues.RenewLease(now, h, j) && c != nil
-	s.noteProgress(h, progress)
+	s.noteProgress(h, command.Text)
 	if s.Table.IsLeaseCounted(h) {
 		s.Table.JournalStateAndAttributes(h, table.Awaited, fx)
 	} else {

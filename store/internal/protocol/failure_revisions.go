@@ -11,8 +11,8 @@ import (
 	"github.com/disqo/disqo/store/wire"
 )
 
-// The node that runs NACK BODY or TTL sends the new revision of the job to the other holders, before it announces that the job was given
-// back. A holder that has missed it is stale. It finds that out from the next message about the job, or over its next link, and asks
+// The node that runs WORKING BODY, or NACK BODY or TTL, sends the new revision of the job to the other holders, before it announces the
+// lease or the return. A holder that has missed it is stale. It finds that out from the next message about the job, or over its next link, and asks
 // until it has the revision. Meanwhile it does not take the job over, unless the node that it asks stops answering.
 //
 // Invariant: the revision of a copy never falls, and changes only together with its body.
@@ -38,13 +38,13 @@ type laterRevision struct {
 // longestLife is the most that NACK TTL makes of a job's life, in milliseconds. A longer one would make it endless.
 const longestLife = (model.Forever - 2*86_400) * 1000
 
-// revise gives a job the body and the TTL of a NACK.
+// revise gives a job another body or a longer TTL.
 func (s *Shard) revise(now unit.Millis, h jobid.Handle, how *Refusal, fx *model.Effects) {
 	j := s.Table.Slot(h)
 	revision := s.Table.Revision(h) + 1
 	switch longer := s.prolong(h, now+unit.Millis(how.TTL)*1000); {
 	case how.Body != nil:
-		revision = max(revision, s.stale.latest[*j.ID()].revision+1, uint64(max(s.Table.ToClusterTime(now), unit.Millis(s.Table.TokenOf(*j.ID()))))<<table.RevisionShift)
+		revision = s.Table.NextBodyRevision(now, h, s.stale.latest[*j.ID()].revision)
 		s.bodyReserve.take(*j.ID(), s.excessGrowth(h, how.Body))
 		s.Queues.SetBody(h, how.Body)
 	case !longer:

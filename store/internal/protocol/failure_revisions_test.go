@@ -128,6 +128,51 @@ func TestLaterBodyWinsAfterAPartition(t *testing.T) {
 	require.Equal(t, allNew, bodiesOf(m, id))
 }
 
+// save runs WORKING BODY at a node, which takes the job over if it does not own it.
+func save(n *storetest.Node, id jobid.ID, token int64, body string) (lease uint32) {
+	request := &wire.Request{Command: wire.Command{Op: wire.OpWorking, Body: []byte(body)}, TakeOver: true}
+	n.Apply(func(s *protocol.Shard) {
+		r, _, err := s.Run(n.Mesh.Now, request, &wire.Target{ID: id, Token: token}, nil, &n.Fx)
+		require.NoError(n.T, err)
+		lease = r.Value
+	})
+	n.Mesh.Pass(10)
+	return lease
+}
+
+// The node that has delivered the job is cut off, and runs an old save when its consumer has long gone on at another node.
+func TestLateSaveUndoesNoLaterOne(t *testing.T) {
+	t.Parallel()
+	m, id := revisable(t)
+	token := m.Nodes[0].Take("q")
+	require.EqualValues(t, 5, save(m.Nodes[0], id, token, "first"))
+	require.Equal(t, []string{"first", "first", "first"}, bodiesOf(m, id))
+	m.Partition([]int{0}, []int{1, 2})
+	require.NotZero(t, save(m.Nodes[1], id, token, "new"))
+	require.NotZero(t, save(m.Nodes[0], id, token, "late"))
+	m.Heal()
+	m.Connect(0)
+	m.Pass(20)
+	require.Equal(t, allNew, bodiesOf(m, id))
+}
+
+// A holder that has missed some saves takes the job over. Its one save must outrank them all.
+func TestSaveAfterATakeoverWins(t *testing.T) {
+	t.Parallel()
+	m, id := revisable(t)
+	token := m.Nodes[0].Take("q")
+	m.Pass(10)
+	m.Partition([]int{0}, []int{1, 2})
+	for range 5 {
+		require.NotZero(t, save(m.Nodes[0], id, token, "missed"))
+	}
+	require.NotZero(t, save(m.Nodes[1], id, token, "new"))
+	m.Heal()
+	m.Connect(0)
+	m.Pass(20)
+	require.Equal(t, allNew, bodiesOf(m, id))
+}
+
 // A holder without memory for a longer body leaves the job to one that has the body. An old body is still better than a lost job.
 func TestFullHolderWaitsForTheBody(t *testing.T) {
 	t.Parallel()

@@ -138,7 +138,7 @@ func (s *Shard) execute(now unit.Millis, c *wire.Command, t *wire.Target, fx *mo
 	case wire.OpBury:
 		changed = s.Bury(now, id, Blame{c.Text, c.Worker}, fx)
 	case wire.OpWorking:
-		return s.workingWithProgress(now, id, t.Token, c.Text, fx)
+		return s.working(now, id, t.Token, c, fx)
 	case wire.OpKick:
 		changed = s.KickJob(now, id, fx)
 	case wire.OpEnqueue:

@@ -4,10 +4,11 @@ import (
 	"github.com/disqo/disqo/store/jobid"
 	"github.com/disqo/disqo/store/model"
 	"github.com/disqo/disqo/store/record"
+	"github.com/disqo/disqo/store/unit"
 	"github.com/disqo/disqo/store/wire"
 )
 
-// NACK can give a job another body and a longer TTL. The revision of the job says which of two holders has the later ones. It is 0
+// NACK can give a job another body and a longer TTL, and WORKING another body. The revision of the job says which of two holders has the later ones. It is 0
 // until then, and takes no memory. A revised job always has attributes, and messages carry the revision with them.
 //
 // The AOF gets the whole job again, followed by a note with the revision. So version 0.3 reads the latest body too.
@@ -18,6 +19,22 @@ const revisionCost = 32
 // RevisionShift is the number of bits that a revision has below the cluster's time of its body, in milliseconds. They count later changes.
 // So the later body wins after a partition, and a longer TTL does not make an old body the latest one.
 const RevisionShift = 16
+
+// bodyStep is the least that a new body adds to a revision. A longer TTL adds 1.
+const bodyStep = 1 << 8
+
+// NextBodyRevision returns the revision for a new body of a job. known is the latest one that this node has heard of.
+//
+// At the node that has made the delivery, a body has the time of that delivery. A command may have waited there during a freeze, and must
+// not undo what the consumer has saved at another node meanwhile.
+func (s *Table) NextBodyRevision(now unit.Millis, h jobid.Handle, known uint64) uint64 {
+	token := s.tokens[s.Slot(h).id]
+	at := unit.Millis(token.value)
+	if !token.isOwn {
+		at = max(at, s.ToClusterTime(now))
+	}
+	return max(max(known, s.Revision(h))+bodyStep, uint64(at)<<RevisionShift)
+}
 
 // Revision returns the revision of a job.
 func (s *Table) Revision(h jobid.Handle) uint64 {

@@ -22,6 +22,7 @@ import (
 type jobToken struct {
 	value      int64
 	recordedIn uint32 // the AOF segment with its record, or a later one; 0: none
+	isOwn      bool   // this process has made the delivery
 }
 
 // tokenCost is what Used counts for a token, in bytes.
@@ -42,13 +43,15 @@ func (s *Table) NewToken(now unit.Millis, id *jobid.ID, how *model.FetchOptions,
 	if how.Tie != nil && !id.AtMostOnce() {
 		tie = *how.Tie
 	}
-	s.SetToken(id, value, tie, fx)
+	s.raiseToken(id, jobToken{value: value, isOwn: true})
+	s.mergeTie(id, value, tie)
+	s.journalToken(id, fx)
 	return value
 }
 
 // SetToken notes a token of a job and its tie, unless a later token is known.
 func (s *Table) SetToken(id *jobid.ID, value int64, tie wire.Tie, fx *model.Effects) {
-	isLater := s.raiseToken(id, value)
+	isLater := s.raiseToken(id, jobToken{value: value})
 	isTied := s.mergeTie(id, value, tie)
 	if isLater || isTied {
 		s.journalToken(id, fx)
@@ -56,9 +59,9 @@ func (s *Table) SetToken(id *jobid.ID, value int64, tie wire.Tie, fx *model.Effe
 }
 
 // raiseToken makes a token the latest one of a job, and returns false if it is not later than the known one.
-func (s *Table) raiseToken(id *jobid.ID, value int64) bool {
+func (s *Table) raiseToken(id *jobid.ID, next jobToken) bool {
 	t, has := s.tokens[*id]
-	if value <= t.value {
+	if next.value <= t.value {
 		return false
 	}
 	if has {
@@ -69,8 +72,8 @@ func (s *Table) raiseToken(id *jobid.ID, value int64) bool {
 	if s.HasProgress() {
 		s.dropProgress(s.index.Find(id))
 	}
-	t.value = value
-	s.tokens[*id] = t
+	next.recordedIn = t.recordedIn
+	s.tokens[*id] = next
 	return true
 }
 
