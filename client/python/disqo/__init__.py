@@ -12,6 +12,7 @@ The subpackages whose names begin with an underscore are private, and change wit
 
 import disqo.testing as testing
 
+from ._steps.cursor import Cursor
 from .app import App
 from .client import Client
 from .errors import (AddError, DisqoError, NotEnoughCopies, OutOfMemory, QueueFull, QueuePaused, TaskDead, TaskGone,
@@ -21,12 +22,12 @@ from .task import Call, Task
 from .task_context import RunningTask, current_task
 from .task_format import Counts, FailedTask, Message
 from .task_handles import BatchHandle, Handle
-from .verdicts import Bury, Fail, Postpone, Retry
+from .verdicts import Bury, Fail, Postpone, Retry, StepError, Suspended
 from .worker import Job, Worker
 
 __all__ = [
-    "AddError", "App", "BatchHandle", "Bury", "Call", "Client", "Counts", "DisqoError", "Fail", "FailedTask", "Handle",
-    "Job", "Message", "NotEnoughCopies", "OutOfMemory", "Outcome", "Postpone", "QueueFull", "QueuePaused", "Retry",
-    "RunningTask", "Task", "TaskDead", "TaskGone", "Unanswered", "Unreachable", "WaitTimeout", "Worker",
-    "current_task", "testing",
+    "AddError", "App", "BatchHandle", "Bury", "Call", "Client", "Counts", "Cursor", "DisqoError", "Fail", "FailedTask",
+    "Handle", "Job", "Message", "NotEnoughCopies", "OutOfMemory", "Outcome", "Postpone", "QueueFull", "QueuePaused",
+    "Retry", "RunningTask", "StepError", "Suspended", "Task", "TaskDead", "TaskGone", "Unanswered", "Unreachable",
+    "WaitTimeout", "Worker", "current_task", "testing",
 ]

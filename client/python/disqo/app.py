@@ -6,24 +6,23 @@ import contextlib
 import dataclasses
 import functools
 import inspect
-import itertools
 from datetime import datetime
 from typing import (TYPE_CHECKING, Any, Callable, Coroutine, Dict, Iterable, Iterator, List, Literal, NoReturn,
                     Optional, Protocol, Sequence, Tuple, TypeVar, Union, overload)
 
 from ._connections.durations import Duration
-from ._tasks.batch_state import KEEP_TIME, TASKS_MAX, State, parts_of, write_state
+from ._tasks.batch_making import add_batch, batch_options
+from ._tasks.calls import check_call, checked_calls
 from ._tasks.function import Function
 from ._tasks.offload import in_thread
-from ._tasks.options import (KEY_OPTIONS, Options, changed, check_duration, check_flag, check_name, check_together,
-                             for_now)
+from ._tasks.options import changed, check_duration, check_name
 from ._tasks.outbox import USUAL_TABLE, check_table
 from ._tasks.queue_settings import words_of
 from ._tasks.registry import Middleware, Registry
 from ._tasks.store import BrokerStore
 from ._tasks.worker import TaskWorker
-from .client import SECONDS_MAX, Client
-from .errors import AddError, DisqoError, InvalidType, InvalidValue
+from .client import Client
+from .errors import InvalidType, InvalidValue
 from .task import Call, P, R, Task, keeping_result
 from .task_format import Message
 from .task_handles import BatchHandle
@@ -35,9 +34,6 @@ if TYPE_CHECKING:
 Hook = TypeVar("Hook", bound=Callable[[Message], Iterator[object]])
 DeathHook = TypeVar("DeathHook", bound=Callable[[Message, BaseException], object])
 WorkerHook = TypeVar("WorkerHook", bound=Callable[[], object])
-
-_BATCH_OPTIONS = {"retry": 30, "maxtries": 25}
-_BATCH_TTL = 7 * 86400  # seconds after its delay
 
 
 class _Decorator(Protocol):
@@ -222,31 +218,14 @@ class App:
         priority is also the default for its tasks and the final one.
         clean_up deletes the successful tasks when the batch ends, unless they have a result or a keep.
         """
-        options = for_now(changed(_BATCH_OPTIONS, delay=delay, at=at, unique=unique, unique_for=unique_for))
-        urgency = changed({}, priority=priority)
-        options["ttl"] = min(options.get("delay", 0) + _BATCH_TTL, SECONDS_MAX)
-        tasks = list(itertools.islice(calls, TASKS_MAX + 1))
-        if len(tasks) > TASKS_MAX:
-            raise InvalidValue(f"a batch has at most {TASKS_MAX:,} tasks: let each task handle several items")
-        for call in (*tasks, then):
-            _check_call(call)
-        queue = then._queue if queue is None else check_name("queue", queue)
-        store = self._registry.store
-        options["keep"] = max(KEEP_TIME, store.keep_of(queue, "add"))
+        options = batch_options(delay=delay, at=at, unique=unique, unique_for=unique_for)
+        tasks = checked_calls(calls)
+        check_call(then)
+        registry = self._registry
         if then._has_result:
-            then = dataclasses.replace(then, _options=keeping_result(self._registry, then._queue, then._options, "add"))
-        encode = functools.partial(self._encode, urgency)
-        state = State(len(tasks), parts=parts_of(map(encode, tasks)), then=parts_of([encode(then)])[0],
-                      clean_up=check_flag("clean_up", clean_up))
-        options = changed(options, priority=state.priority_in(queue, priority))
-        body = write_state(state, {})
-        try:
-            return BatchHandle(store, store.add(queue, body, options))
-        except DisqoError as e:
-            if "max-job-size" not in str(e):
-                raise
-            raise AddError(f"the batch has {len(body):,} bytes, which is too much for one job: pass ids instead of "
-                           f"data, split the batch, or raise the broker's max-job-size ({e})") from e
+            then = dataclasses.replace(then, _options=keeping_result(registry, then._queue, then._options, "add"))
+        queue = then._queue if queue is None else queue
+        return BatchHandle(registry.store, add_batch(registry, tasks, then, queue, options, priority, clean_up))
 
     async def batch_async(
         self, calls: Iterable[Call], *, then: Call, queue: Optional[str] = None, delay: Optional[Duration] = None,
@@ -257,10 +236,6 @@ class App:
         return await in_thread(lambda: self.batch(
             calls, then=then, queue=queue, delay=delay, at=at, unique=unique, unique_for=unique_for, priority=priority,
             clean_up=clean_up))
-
-    def _encode(self, defaults: Options, call: Call) -> Tuple[str, Options, bytes]:
-        body = self._registry.send(call._name, call._values, call._args, bytes)
-        return call._queue, {**defaults, **call._options}, body
 
     def batch_handle(self, id: str) -> BatchHandle:
         """Return the handle for the id of a batch. It does not ask the broker."""
@@ -294,11 +269,3 @@ def _hook(hook: Callable[..., object], *parameters: str) -> Callable[..., object
     except TypeError:
         raise InvalidType(f"the hook is called as f({', '.join(parameters)}), but {hook!r} cannot be") from None
     return hook
-
-
-def _check_call(call: object) -> None:
-    if not isinstance(call, Call):
-        raise InvalidType(f"a batch takes what task.call(...) returns, not {type(call).__name__}")
-    if any(call._options.get(name) for name in KEY_OPTIONS):
-        raise InvalidValue(f"{call._name} cannot have a key in a batch: give unique to the batch itself")
-    check_together(call._name, call._options)

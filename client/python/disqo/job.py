@@ -5,6 +5,7 @@ from dataclasses import dataclass, field
 from typing import Any, List, Optional
 
 from ._connections.replies import fields
+from ._steps.journal import Journal
 from ._worker.failures import show
 from ._worker.handlers import Cancellation
 from ._worker.job_log import printable, task_prefix, with_task
@@ -39,7 +40,8 @@ class Job:
     _task: Optional[str] = field(default=None, init=False, repr=False)  # the name in its body
     _is_batch: bool = field(default=False, init=False, repr=False)
     _read_body: object = field(default=None, init=False, repr=False)  # a task's body, which is parsed only once
-    _next_body: Optional[Text] = field(default=None, init=False, repr=False)
+    _next_body: Optional[bytes] = field(default=None, init=False, repr=False)
+    _journal: Optional[Journal] = field(default=None, init=False, repr=False)  # of a task's steps
     _result: object = field(default=None, init=False, repr=False)
     _client: Optional[Client] = field(default=None, init=False, repr=False)
     _leases: Optional[Leases] = field(default=None, init=False, repr=False)
@@ -89,6 +91,19 @@ class Job:
         if not isinstance(body, (str, bytes)):
             raise InvalidType(f"a body is str or bytes, not {type(body).__name__}")
         self._next_body = body.encode() if isinstance(body, str) else body
+
+    def _body_for_nack(self) -> Optional[bytes]:
+        """Return the body with which the job comes again, with the steps of a task, or None to leave it as it is."""
+        if self._journal is None:
+            return self._next_body
+        self._journal.close()
+        return self._journal.unsaved_body(self._next_body)
+
+    def _save_before_burial(self) -> None:
+        """Try to save the steps of a task, so that it goes on there if it is retried."""
+        if self._journal:
+            self._journal.close()
+            self._journal.save_before_burial()
 
     @property
     def delivery(self) -> str:

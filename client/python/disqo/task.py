@@ -5,11 +5,11 @@ from __future__ import annotations
 import copy
 import functools
 import sys
-from dataclasses import dataclass
 from datetime import datetime
 from typing import TYPE_CHECKING, Any, Callable, Coroutine, Dict, Generic, Literal, Optional, Tuple, TypeVar
 
 from ._connections.durations import Duration
+from ._tasks.calls import Call as Call
 from ._tasks.declarations import Schedule
 from ._tasks.function import Function
 from ._tasks.offload import in_thread
@@ -44,21 +44,6 @@ def keeping_result(registry: Registry, queue: str, options: Options, use: Litera
         return options
     of_queue = registry.store.keep_of(queue, use) or registry.declarations.keep_of(queue)  # the broker may be down
     return {"keep": max(_RESULT_TIME, of_queue), **options}
-
-
-@dataclass(frozen=True, repr=False)
-class Call:
-    """A task with its arguments and options, for App.batch. Task.call makes it."""
-
-    _name: str
-    _queue: str
-    _options: Options
-    _has_result: bool
-    _values: Dict[str, Any]
-    _args: Dict[str, Any]
-
-    def __repr__(self) -> str:
-        return f"<disqo.Call {self._name}>"
 
 
 class Task(Generic[P, R]):
@@ -159,7 +144,7 @@ class Task(Generic[P, R]):
         await registry.send_async(name, values, encoded, add)
 
     def call(self, /, *args: P.args, **kwargs: P.kwargs) -> Call:
-        """Return this task with its arguments, for App.batch. It adds nothing."""
+        """Return this task with its arguments, for a batch. It adds nothing."""
         function = self._function
         return Call(function.name, self._queue, self._options, function.has_result, *self._bind(args, kwargs))
 

@@ -5,19 +5,22 @@
         assert tasks.enqueued(send_receipt) == [{"order": 7}]
         tasks.run()
 
-Tasks go through the real encoding and middleware. Delays, keys, states, results and batches are imitated.
+Tasks go through the real encoding and middleware. Delays, keys, states, results, batches and steps are imitated.
 Retries, time limits, priorities, groups, TTLs, queue settings, rights, size limits and the runs of schedules are not.
 """
 
 from contextlib import contextmanager
 from dataclasses import dataclass
-from typing import Any, Dict, Iterator, List, Optional
+from typing import Any, Dict, Iterator, List, Optional, Union
 
+from ._connections.durations import Duration
 from ._tasks.memory_store import MemoryStore
+from ._tasks.options import check_duration
 from .app import App
 from .errors import InvalidType
 from .task import Task
 from .task_format import read_body
+from .task_handles import Handle
 
 __all__ = ["Capture", "CapturedJob", "capture"]
 
@@ -61,13 +64,22 @@ class Capture:
                             entry.options.get("priority"), body.headers)
                 for entry, body in read if body.task == task._function.name]
 
-    def run(self) -> None:
+    def run(self, within: Optional[Duration] = None) -> None:
         """Run all tasks in the order in which they are due, without waiting, and also the tasks that they enqueue.
 
         If a task raises an error, it is dead, and run raises that error. Call run again to go on.
         After 25,000 tasks, the error is a DisqoError, so that an endless chain fails the test.
+
+        within: let only this much time pass. Tasks that are due later, or sleep longer, wait for another call.
         """
-        self._store.run()
+        if within is None:
+            self._store.run()
+        else:
+            self._store.run_for(check_duration("within", within))
+
+    def retry(self, task: "Union[Handle[Any], str]") -> bool:
+        """Queue a dead task again by its handle or id, as the dashboard does, and return whether it was dead."""
+        return self._store.retry(task if isinstance(task, str) else task.id)
 
 
 @contextmanager

@@ -3,7 +3,7 @@
 import math
 
 from ._connections.durations import Duration, seconds_of
-from .errors import InvalidValue, own_errors
+from .errors import DisqoError, InvalidValue, own_errors
 
 
 class Postpone(Exception):
@@ -47,3 +47,14 @@ class Bury(Exception):
 
 class Fail(Exception):
     """Raise it in a handler to end the job as failed. Unlike a dead job, it frees its quota and cannot be kicked."""
+
+
+class StepError(Bury, DisqoError):
+    """A task has used its steps in a way that no retry can mend. Unless it catches this, it is dead at once."""
+
+
+class Suspended(BaseException):
+    """Ends the delivery of a task that goes on later, for example after a sleep. That is no failure.
+
+    Let it pass. If the task catches it, no further step runs, and the delivery still ends.
+    """

@@ -10,6 +10,7 @@ from typing import Any, Callable, List, Optional, Sequence, TypeVar, Union
 
 from ._connections.durations import Duration, seconds_of
 from ._connections.pauses import pauses
+from ._steps.journal import CANCELLED, Ending
 from ._worker.acks import Acks, Refill, Success
 from ._worker.endings import DONE, INTERRUPTED, Endings
 from ._worker.fetching import Fetch
@@ -27,6 +28,7 @@ from .errors import NODE_FAILURES, InvalidType, InvalidValue, own_errors
 from .job import Job as Job, is_suspect as is_suspect, jobs_of as jobs_of
 from .results import result_option
 from .verdicts import Bury as Bury, Fail as Fail, Postpone as Postpone  # noqa: F401  released versions have them here
+from .verdicts import Suspended
 
 _FETCH_TIME = 2.0  # seconds; the longest wait of a GETJOB, and so of a worker that stops
 _PAUSE_STEP = 0.1
@@ -43,6 +45,14 @@ T = TypeVar("T")
 def _isolates(handlers: int, runner: Runner) -> bool:
     """Whether suspects run alone now. They do not while a handler waits for a job, which may need this worker."""
     return handlers > 1 and not runner.awaited_jobs
+
+
+def _ending_of(job: Job) -> Optional[Ending]:
+    """Let a task save no more steps, and return how they have ended its delivery, if they have."""
+    if job._journal is None:
+        return None
+    job._journal.close()
+    return job._journal.ending
 
 
 class Worker:
@@ -298,7 +308,7 @@ class Worker:
         if error is None:
             interrupted = entry.cancellation.seen
         else:
-            interrupted = entry.is_cancelled and not isinstance(error, Postpone)
+            interrupted = entry.is_cancelled and not isinstance(error, (Postpone, Suspended))
         with self._roster.changed:
             is_reported = job not in self._roster.entries  # it took too long when the worker stopped
             was_stuck = entry.is_stuck
@@ -331,7 +341,10 @@ class Worker:
     def _report(self, job: Job, entry: Entry, error: Optional[BaseException], seconds: float,
                 interrupted: bool) -> None:
         """Tell the broker how a job has ended, and wait until it has heard that."""
-        if entry.succeeded:
+        ending = _ending_of(job) if isinstance(error, Suspended) else None
+        if ending:
+            self._suspend(job, entry, ending, seconds)
+        elif entry.succeeded:
             reported = threading.Event()
             self._acknowledge(job, entry, reported.set)
             reported.wait()
@@ -340,6 +353,11 @@ class Worker:
         elif self._endings.error(job, error, seconds):
             entry.busy_until = math.inf
             self._call_on_dead(job, error)
+
+    def _suspend(self, job: Job, entry: Entry, ending: Ending, seconds: float) -> None:
+        refusal = self._endings.suspension(job, ending, seconds)
+        if refusal:
+            self._report(job, entry, refusal, seconds, interrupted=False)
 
     def _acknowledge(self, job: Job, entry: Entry, then: Work) -> None:
         """Report a success in the background. Ask for the handler's next job too, unless it or done has been slow."""
@@ -384,7 +402,10 @@ class Worker:
         is_held_up = self._runner.is_held_up(entry.cancellation)
         self._runner.interrupt(entry.cancellation)
         try:
-            if is_held_up:
+            ending = _ending_of(job)
+            if ending and ending is not CANCELLED:  # the handler has caught Suspended, and has gone on
+                self._suspend(job, entry, ending, time.monotonic() - entry.started)
+            elif is_held_up:
                 self._endings.held_up(job, entry)
             elif self._endings.overrun(job, entry, was_cancelled):
                 self._call_on_dead(job, error)
@@ -442,7 +463,7 @@ class Worker:
             if not entry.waiting:
                 self._endings.note(job, INTERRUPTED, time.monotonic() - entry.started)
         if entries:
-            thread = threading.Thread(target=self._leases.give_back, args=[[job.delivery for job in entries]])
+            thread = threading.Thread(target=self._endings.abandon, args=[list(entries)])
             thread.daemon = True
             thread.start()
             thread.join(_HURRIED_TIME if self._shift.hurried else _GIVE_BACK_TIME)

@@ -9,6 +9,8 @@ import pytest
 from broker import Broker, join
 from wire import Wire
 
+import disqo
+
 
 @pytest.fixture
 def broker(tmp_path: Path) -> Iterator[Broker]:
@@ -43,3 +45,10 @@ def wire(monkeypatch: pytest.MonkeyPatch) -> Wire:
 def quick_stop(monkeypatch: pytest.MonkeyPatch) -> None:
     """Let idle workers stop without waiting for a long GETJOB."""
     monkeypatch.setattr("disqo.worker._FETCH_TIME", 0.05)
+
+
+@pytest.fixture
+def app(broker: Broker, quick_stop: None) -> Iterator[disqo.App]:
+    """An app without tasks."""
+    with disqo.Client(broker.address) as client:
+        yield disqo.App(client)

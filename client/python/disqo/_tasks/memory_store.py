@@ -6,17 +6,23 @@ import heapq
 import itertools
 import math
 import threading
+import time
 from concurrent.futures import ThreadPoolExecutor
 from dataclasses import dataclass, field
 from typing import Any, Callable, Dict, List, Optional, Sequence, Set, Tuple, Union, cast
 
 from .._connections.keys import key_options
+from .._steps.job_links import JobLink
+from .._steps.journal import Ending, Journal
+from .._steps.link import Saved
+from .._steps.step import running_loop
 from .._worker.handlers import is_unfinished
 from .._worker.progress import encode
 from .._worker.reasons import describe
 from ..errors import DisqoError, InvalidValue, UnreadableTask
 from ..results import Outcome, result_option
 from ..task_format import COUNTS, Counts, FailedTask, read_body, to_json, with_counts
+from ..verdicts import Suspended
 from ..worker import Job, Postpone
 from .batch_state import BATCH_TASK, FAILED_MAX, Part, read_state
 from .declarations import Declarations, Schedule
@@ -56,6 +62,7 @@ class _Batch:
     then: Optional[Part]
     tasks: List[Entry] = field(default_factory=list)
     statuses: Dict[str, str] = field(default_factory=dict)  # of the tasks that have ended, by their ids
+    waiter: Optional[Entry] = None  # the task whose step it is
 
     def counts(self) -> Counts:
         statuses = list(self.statuses.values())
@@ -72,12 +79,22 @@ class _Delivery(Job):
         return True  # nothing is retried here
 
 
-def _is_in_event_loop() -> bool:
-    try:
-        asyncio.get_running_loop()
-    except RuntimeError:
-        return False
-    return True
+class _MemoryLink(JobLink):
+    def __init__(self, job: _Delivery, store: "MemoryStore") -> None:
+        super().__init__(job, store._registry)
+        self.tolerated_loop = running_loop()
+        self._entry = job.entry
+        self._store = store
+
+    def now(self) -> float:
+        return time.time() + self._store._now
+
+    def save(self, body: bytes) -> Saved:
+        self._entry.body = body
+        return Saved.LOST if self._entry.outcome else Saved.YES
+
+    def batch_outcome(self, batch: str) -> Optional[Outcome]:
+        return self._store.entries[batch].outcome
 
 
 def _complete(value: Any, _: object) -> Any:
@@ -88,7 +105,7 @@ def _complete(value: Any, _: object) -> Any:
     if not is_unfinished(value):
         return value
     asgiref = loaded_asgiref()
-    if asgiref and not _is_in_event_loop():  # so that queries run in the test's thread, which has its transaction
+    if asgiref and not running_loop():  # so that queries run in the test's thread, which has its transaction
         return asgiref.async_to_sync(wait)()
     context = contextvars.copy_context()
     with ThreadPoolExecutor(1) as thread:
@@ -190,11 +207,20 @@ class MemoryStore:
                 batch.statuses[entry.id] = outcome.status
                 if len(batch.statuses) == len(batch.tasks):
                     self._queue(batch.entry, self._now)
+            waiter = self._batches[entry.id].waiter if entry.id in self._batches else None
+            if waiter:
+                self._queue(waiter, self._now)
 
-    def run(self, until: Optional[Entry] = None) -> None:
-        """Run tasks until none is left, or until one has ended. The error of that one is only in its outcome."""
+    def run_for(self, seconds: float) -> None:
+        """Run the tasks that are due within so many seconds, and let that time pass."""
+        end = self._now + seconds
+        self.run(end=end)
+        self._now = max(self._now, end)
+
+    def run(self, until: Optional[Entry] = None, end: float = math.inf) -> None:
+        """Run the tasks that are due by end, or until one has ended. The error of that one is only in its outcome."""
         for _ in range(_RUNS_MAX):
-            entry = None if until and until.outcome else self._next()
+            entry = None if until and until.outcome else self._next(end)
             if entry is None:
                 return
             try:
@@ -204,9 +230,9 @@ class MemoryStore:
                     raise
         raise DisqoError(f"tasks have run {_RUNS_MAX:,} times: one may enqueue or postpone itself without end")
 
-    def _next(self) -> Optional[Entry]:
+    def _next(self, end: float) -> Optional[Entry]:
         with self._lock:
-            while self._due:
+            while self._due and self._due[0][0] <= end:
                 due, _, entry = heapq.heappop(self._due)
                 if entry.id in self._rows and self._rows.pop(entry.id)():
                     self.cancel(entry.id)
@@ -221,8 +247,16 @@ class MemoryStore:
             return
         job = entry.delivery = _Delivery(entry.id, entry.queue, entry.body, tries=0, token=0)
         job.entry = entry
+        journal = job._journal = Journal(entry.body, _MemoryLink(job, self))
         try:
-            self._registry.run(job, read_body(entry.body), _complete)
+            try:
+                self._registry.run(job, read_body(entry.body), _complete)
+            finally:
+                entry.body = journal.unsaved_body(None) or entry.body
+        except Suspended:
+            if journal.ending is None:
+                raise
+            self._suspend(entry, journal.ending)
         except Postpone as e:
             entry.is_postponed = True
             self._queue(entry, self._now + max(0, e.seconds))
@@ -237,6 +271,32 @@ class MemoryStore:
             self._end(entry, entry.outcome or Outcome("done", option[1] if option else None))
         finally:
             entry.delivery = None
+
+    def _suspend(self, entry: Entry, ending: Ending) -> None:
+        """A task that waits for a batch is woken by its end, so that a long wait takes no runs."""
+        with self._lock:
+            entry.is_postponed = False
+            batch = self._batches.get(ending.batch or "")
+            if self._is_replaced(entry):
+                self._end(entry, entry.outcome or _GONE)
+            elif batch and batch.entry.outcome is None:
+                batch.waiter = entry
+                entry.due = math.inf
+            else:
+                self._queue(entry, self._now + ending.seconds)
+
+    def _is_replaced(self, entry: Entry) -> bool:
+        return self._keys.get((entry.queue, entry.options.get("unique", "")), entry) is not entry
+
+    def retry(self, job: str) -> bool:
+        """Queue a dead task again, and return whether it was dead."""
+        with self._lock:
+            entry = self.entries.get(job)
+            if not entry or not entry.outcome or entry.outcome.status != "dead":
+                return False
+            entry.outcome = None
+            self._queue(entry, self._now)
+            return True
 
     def _finish_batch(self, batch: _Batch) -> None:
         if batch.then:

@@ -72,25 +72,37 @@ class Registry:
         return await _around_async(self.on_enqueue, message, lambda: add(write_body(name, args, message.headers)))
 
     def _running(self, job: Job, body: Body) -> RunningTask:
-        return RunningTask(job, body.headers, body.counts, lambda: self.store.failed_tasks(body.failed))
+        assert job._journal
+        return RunningTask(job, body.headers, body.counts, lambda: self.store.failed_tasks(body.failed), job._journal)
 
     def run(self, job: Job, body: Body, complete: Callable[[Any, object], object]) -> None:
         """Call a task's function inside the middleware, and set the job's result.
 
         complete waits for a coroutine, which gets this thread's context variables. So middleware never blocks the
         event loop. The error is UnreadableTask if the function was not called because of its name or arguments.
+        It is Suspended if a step has ended the delivery, whatever the function and the middleware have made of that.
         """
         function = self.functions.get(body.task)
         if function is None:
             raise UnreadableTask(f"unknown task {body.task}")
         values = function.read_args(body.args)
         call = functools.partial(function.call, values)
-        token = running.set(self._running(job, body))
+        task = self._running(job, body)
+        journal = task._journal
+
+        def work() -> object:
+            try:
+                return complete(call(), job.cancelled)
+            finally:
+                journal.raise_if_ended()
+
+        token = running.set(task)
         try:
-            message = Message(body.task, dict(values), body.headers)
-            value = _around(self.on_run, message, lambda: complete(call(), job.cancelled))
+            value = _around(self.on_run, Message(body.task, dict(values), body.headers), work)
         finally:
             running.reset(token)
+            journal.close()
+            journal.raise_if_ended()
         try:
             result = function.write_result(value)
         except Exception as e:  # the work is done, so it must not run again

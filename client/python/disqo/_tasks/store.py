@@ -1,11 +1,13 @@
 """Where an app's tasks go: to a broker, or in a unit test to disqo.testing."""
 
+import time
 from typing import Any, Callable, Dict, List, Literal, Optional, Protocol, Sequence
 
 import redis
 
 from .._connections.keys import cancel
 from .._connections.replies import fields
+from .._steps.state import end_of_sleep, entries_in
 from ..client import Client
 from ..errors import InvalidValue, Unanswered, UnreadableTask, code, own_errors, temporary
 from ..results import Outcome
@@ -19,6 +21,7 @@ from .options import Options, for_now
 TaskState = Literal["queued", "delayed", "running", "retrying", "done", "dead", "gone"]
 
 _CANCEL_MAX = 500  # ids in one command
+_WAKE_TIME = 2  # seconds by which a task may outsleep its time, because a DELAY is rounded up
 _STATES: Dict[bytes, TaskState] = {
     b"wait-repl": "queued", b"queued": "queued", b"delayed": "delayed", b"active": "running", b"dead": "dead"}
 _OUTCOMES: Dict[bytes, TaskState] = {b"done": "done", b"failed": "dead"}
@@ -128,7 +131,18 @@ class BrokerStore:
         state = _STATES[shown["state"]]
         if state in ("queued", "delayed") and _is_batch_under_way(shown):
             return "running"
-        return "retrying" if state == "delayed" and shown.get("backing-off") else state
+        is_retrying = state == "delayed" and shown.get("backing-off") and not self._is_asleep(shown)
+        return "retrying" if is_retrying else state
+
+    def _is_asleep(self, shown: Dict[str, Any]) -> bool:
+        """Whether a task that was given back with a delay sleeps, or waits for the batch of a step."""
+        failed_at = shown.get("failed-at", 0) / 1000
+        until = end_of_sleep(shown["body"])
+        if failed_at < until and time.time() < until + _WAKE_TIME:
+            return True
+        awaited = [entry for entry in entries_in(shown["body"], "batch") if "value" not in entry]
+        return any(failed_at < entry["since"] or self._client._show_at_owner(entry["batch"]).get("state") != b"dead"
+                   for entry in awaited)
 
     def keep_of(self, queue: str, use: Literal["wait", "add", "outbox"] = "wait") -> int:
         settings = self._client._settings

@@ -9,6 +9,8 @@ import time
 from typing import Any, Callable, NoReturn, Optional, Sequence, Union
 
 from .._command.culprits import Culprits
+from .._steps.job_links import WorkerLink
+from .._steps.journal import Journal
 from .._worker.failures import show
 from .._worker.job_log import log
 from ..client import Client
@@ -74,6 +76,8 @@ class TaskWorker(Worker):
             return  # the handler raises it again
         job._task = body.task
         job._is_batch = body.task == BATCH_TASK
+        link = WorkerLink(job, self._registry, self._ack_on_return, self._client, self._shift)
+        job._journal = Journal(job.body, link)
 
     def _run_task(self, job: Job) -> None:
         if job._crashes and self._culprits:

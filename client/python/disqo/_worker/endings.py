@@ -4,14 +4,16 @@ import math
 import os
 import time
 import traceback
-from typing import Callable, Optional
+from contextlib import suppress
+from typing import Callable, Optional, Sequence
 
+from .._steps.journal import Ending
 from ..client import Client
 from ..errors import DisqoError, UnreadableTask
 from ..job import Job
 from ..results import result_option
 from ..verdicts import Bury, Fail, Postpone, Retry
-from .failures import Fate, await_deploy, bury, fail, give_back, postpone, put_off, retry
+from .failures import Fate, await_deploy, bury, fail, give_back, postpone, put_off, retry, suspend
 from .job_log import log, printable
 from .leases import Leases, repeats
 from .reasons import describe, shorten, trace_of, with_trace
@@ -69,7 +71,28 @@ class Endings:
             self._leases.finish(job.delivery, "ACKJOB", *result_option(job.delivery, job._result), fenced=True)
         else:
             self.note(job, INTERRUPTED, seconds)
-            give_back(self._leases, job.delivery, job._next_body)
+            give_back(self._leases, job.delivery, job._body_for_nack())
+
+    def suspension(self, job: Job, ending: Ending, seconds: float) -> Optional[DisqoError]:
+        """Report a task whose steps have ended the delivery. Return the error with which it must fail instead."""
+        try:
+            suspend(self._leases, job.delivery, ending.seconds, ending.yields, job._body_for_nack())
+        except DisqoError as e:
+            return e.with_traceback(None)
+        self.note(job, INTERRUPTED if ending.is_interruption else POSTPONED, seconds)
+        return None
+
+    def abandon(self, jobs: Sequence[Job]) -> None:
+        """Give back cancelled jobs whose handlers go on. Only those with steps need a command of their own."""
+        journals = {job: job._journal for job in jobs if job._journal and job._journal.is_used}
+        self._leases.give_back([job.delivery for job in jobs if job not in journals])
+        for job, journal in journals.items():
+            body = job._body_for_nack()
+            if journal.ending is None:
+                give_back(self._leases, job.delivery, body)
+                continue
+            with suppress(DisqoError):  # then its lease expires, which is a failed try too
+                suspend(self._leases, job.delivery, journal.ending.seconds, journal.ending.yields, body)
 
     def overrun(self, job: Job, entry: Entry, was_cancelled: bool) -> bool:
         """Report a job whose handler has reached its time limit."""
@@ -83,14 +106,15 @@ class Endings:
         """Give back a job whose coroutine cannot run."""
         self.note(job, INTERRUPTED, time.monotonic() - entry.started)
         log.warning("%s goes back to its queue, because another job blocks the event loop", job._subject)
-        give_back(self._leases, job.delivery)
+        has_steps = job._journal and job._journal.is_used
+        give_back(self._leases, job.delivery, job._body_for_nack() if has_steps else None)
 
     def error(self, job: Job, error: BaseException, seconds: float) -> bool:
         """Report a job whose handler has raised an error."""
         if isinstance(error, Postpone):
             self.note(job, POSTPONED, seconds)
             return Fate.DEAD is postpone(self._client, self._leases, job.delivery, job.tries, _whole(error.seconds),
-                                         error.group, job._next_body, error.yield_place)
+                                         error.group, job._body_for_nack(), error.yield_place, job._save_before_burial)
         if self.runs_tasks and isinstance(error, UnreadableTask):
             self.note(job, POSTPONED, seconds)
             await_deploy(self._client, self._leases, job.delivery, job.tries, str(error))
@@ -105,18 +129,23 @@ class Endings:
 
     def _failure(self, job: Job, error: BaseException, reason: str) -> bool:
         if isinstance(error, Bury):
-            return bury(self._leases, job.delivery, reason)
+            return self._bury(job, reason)
         if isinstance(error, Fail):
             return self._leases.finish(job.delivery, "ACKJOB", "FAILED", shorten(reason))
         if not isinstance(error, Retry) or not repeats(job.id):
             return self._fail(job, reason)
         is_last = self._is_last(job)
-        fate = retry(self._client, self._leases, job.delivery, job.tries, _whole(error.seconds), reason, job._next_body)
+        fate = retry(self._client, self._leases, job.delivery, job.tries, _whole(error.seconds), reason,
+                     job._body_for_nack(), job._save_before_burial)
         return fate is Fate.DEAD or (fate is Fate.GIVEN_BACK and is_last)
+
+    def _bury(self, job: Job, reason: str) -> bool:
+        job._save_before_burial()
+        return bury(self._leases, job.delivery, reason)
 
     def _fail(self, job: Job, reason: str) -> bool:
         is_last = self._is_last(job)
-        is_counted = fail(self._client, self._leases, job.delivery, job.tries, reason, job._next_body)
+        is_counted = fail(self._client, self._leases, job.delivery, job.tries, reason, job._body_for_nack())
         return is_last and (is_counted or not repeats(job.id))  # NACK ignores a job with RETRY 0
 
     def _is_last(self, job: Job) -> bool:

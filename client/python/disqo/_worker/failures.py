@@ -2,19 +2,22 @@
 
 import time
 from enum import Enum, auto
-from typing import Any, Dict, Optional
+from typing import Any, Dict, NoReturn, Optional
 
 from .._connections.compat import too_old, warn_of_old_node
 from .._connections.node import Command
+from .._steps.state import end_of_sleep
 from ..client import SECONDS_MAX, USUAL_TTL, Client, Text
 from ..errors import DisqoError
 from .job_log import log, task_prefix
 from .leases import Leases
 from .reasons import shorten
+from .threads import Work
 
 _PAUSE_MAX = 300  # seconds
 _DEPLOY_TIME = 3600  # seconds for which a task that no worker can read uses up no tries
 _BLIND_PAUSE = 10  # seconds between the deliveries of such a task if its age is unknown
+_TTL_MIN = 60  # seconds after a sleep, as after KICKJOB
 _KEY_TIME = 3600  # seconds for which a job's successor is not added again
 
 
@@ -45,9 +48,9 @@ def _backoff(job: Optional[Dict[str, Any]], tries: int) -> Command:
 
 
 def _overdue(job: Dict[str, Any]) -> float:
-    """Return the seconds since a job was due, by the broker's clock if that has noted the delivery."""
+    """Return the seconds since a job was due or has woken, by the broker's clock if that has noted the delivery."""
     now = job["delivered-at"] / 1e3 if "delivered-at" in job else time.time()
-    return float(now - job["ctime"] / 1e9 - job["delay"])
+    return float(now - max(job["ctime"] / 1e9 + job["delay"], end_of_sleep(job["body"])))
 
 
 def await_deploy(client: Client, leases: Leases, delivery: str, tries: int, reason: str) -> None:
@@ -75,29 +78,40 @@ def give_back(leases: Leases, delivery: str, body: Optional[Text] = None) -> Non
     _nack(leases, delivery, ("NACK", "FREE"), _changes(body))
 
 
+def suspend(leases: Leases, delivery: str, seconds: int, yield_place: bool, body: Optional[Text]) -> None:
+    """Return a task with its steps, and let it outlive its sleep. The error is a DisqoError if the broker refuses."""
+    def refuse(refusal: Exception) -> NoReturn:
+        raise DisqoError(f"the steps could not be saved: {refusal}") from refusal
+
+    seconds = min(seconds, SECONDS_MAX - 1)
+    ttl = min(seconds + max(_TTL_MIN, 60 * _ttl_minutes(delivery.partition(":")[0])), SECONDS_MAX)
+    wait: Command = ["DELAY", seconds, "TTL", ttl] if seconds else []
+    leases.finish(delivery, "NACK", "FREE", *wait, *_changes(body, yield_place), otherwise=refuse)
+
+
 def put_off(leases: Leases, delivery: str, seconds: int) -> None:
     """Return a job that cannot start yet. That uses up no try."""
     leases.finish(delivery, "NACK", "DELAY", seconds, "FREE")
 
 
 def postpone(client: Client, leases: Leases, delivery: str, tries: int, seconds: int, group: bool,
-             body: Optional[Text] = None, yield_place: bool = False) -> Fate:
+             body: Optional[Text] = None, yield_place: bool = False, before_burial: Optional[Work] = None) -> Fate:
     """Let a job come again later without using up a try. With group, its whole group waits."""
     seconds = min(max(seconds, 1) if group else seconds, SECONDS_MAX - 1)
     command: Command = ("NACK", *(["GROUP"] if group else []), "DELAY", seconds, "FREE")
-    return _delay(client, leases, delivery, tries, seconds, command, body, yield_place)
+    return _delay(client, leases, delivery, tries, seconds, command, body, before_burial, yield_place)
 
 
 def retry(client: Client, leases: Leases, delivery: str, tries: int, seconds: int, reason: str,
-          body: Optional[Text]) -> Fate:
+          body: Optional[Text], before_burial: Optional[Work] = None) -> Fate:
     """End a try, and let the job come again after so many seconds."""
     seconds = min(seconds, SECONDS_MAX - 1)
     command: Command = ("NACK", "DELAY", seconds, "REASON", shorten(reason))
-    return _delay(client, leases, delivery, tries + 1, seconds, command, body)
+    return _delay(client, leases, delivery, tries + 1, seconds, command, body, before_burial)
 
 
 def _delay(client: Client, leases: Leases, delivery: str, tries: int, seconds: int, command: Command,
-           body: Optional[Text], yield_place: bool = False) -> Fate:
+           body: Optional[Text], before_burial: Optional[Work], yield_place: bool = False) -> Fate:
     """Send a NACK with a DELAY of so many seconds.
 
     A job that would expire meanwhile gets a new TTL, unless its producer has set a deadline of less than the default
@@ -112,6 +126,8 @@ def _delay(client: Client, leases: Leases, delivery: str, tries: int, seconds: i
                               otherwise=lambda _: _replace(client, delivery, successor, tries, seconds))
     elif job and job["ttl"] <= seconds:
         log.error("%sjob %s was postponed beyond its TTL, so it is dead", task_prefix(delivery), delivery)
+        if before_burial:
+            before_burial()
         return Fate.DEAD if bury(leases, delivery, "postponed beyond its TTL") else Fate.UNCHANGED
     else:
         heard = _nack(leases, delivery, command, changes)
@@ -148,9 +164,14 @@ def _replace(client: Client, delivery: str, job: Dict[str, Any], tries: int, sec
     return ("ACKJOB",)
 
 
+def _ttl_minutes(job: Text) -> int:
+    """Return the TTL with which a job was added. Its id ends in that."""
+    return int(job[-4:], 16)
+
+
 def _has_deadline(job: bytes) -> bool:
-    """Whether a job was added with less than the default TTL. Its id ends in the TTL in minutes."""
-    return int(job[-4:], 16) < USUAL_TTL // 60
+    """Whether a job was added with less than the default TTL."""
+    return _ttl_minutes(job) < USUAL_TTL // 60
 
 
 def _add_successor(client: Client, job: Dict[str, Any], tries: int, seconds: int) -> None:

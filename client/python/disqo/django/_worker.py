@@ -5,7 +5,6 @@ from typing import Any, Optional, Sequence, Union
 from .._tasks.registry import Registry
 from .._tasks.worker import TaskWorker
 from .._worker.endings import Endings
-from .._worker.failures import bury
 from .._worker.roster import Entry
 from ..client import Client
 from ..job import Job
@@ -35,7 +34,7 @@ class _Endings(Endings):
     def _fail(self, job: Job, reason: str) -> bool:
         run = runs.get(job)
         if run and run.is_last:
-            return bury(self._leases, job.delivery, run.reason)
+            return self._bury(job, run.reason)
         return super()._fail(job, run.reason if run else reason)
 
 

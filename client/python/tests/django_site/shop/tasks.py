@@ -60,6 +60,18 @@ def crash(context):
     return context.attempt
 
 
+@task(takes_context=True)
+def durable(context, failures):
+    running = disqo.current_task()
+    running.step("first", lambda: seen.append("first"))
+    running.sleep("nap", 0.1)
+    cursor = running.cursor("runs", 0)
+    cursor.set(cursor.value + 1)
+    if cursor.value <= failures:
+        raise Refused("no")
+    return context.attempt
+
+
 def helper():
     seen.append("helper")
 
