@@ -3,15 +3,12 @@
 import { isParked, placeInBatch, readBatch } from './batchstate.js'
 import { h, keyed, refill, say, text } from './dom.js'
 import { count, jobLink, key, plural, searchLink, shortJob } from './format.js'
+import { restAfterBody } from './scan.js'
 import { callOf } from './task.js'
 import { taskCard } from './taskcard.js'
 import { taskList } from './tasklist.js'
 
 const queuesMax = 10 // that are named for the tasks that are not yet added
-
-// A body is read again after two seconds at the earliest, and one of 4 MiB after ten.
-const restMin = 2000 // milliseconds
-const charactersPerMillisecond = 420
 
 const versionOf = (job) => JSON.stringify([job.batch, job.state, job.outcome])
 
@@ -123,7 +120,7 @@ export function batchTasks(leaving) {
     read(job) {
       source = job
       state = job.batch ? readBatch(job) : null
-      restUntil = performance.now() + Math.max(restMin, job.body.length / charactersPerMillisecond)
+      restUntil = performance.now() + restAfterBody(job.body)
     },
 
     update() {

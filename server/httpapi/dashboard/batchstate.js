@@ -10,7 +10,9 @@ const listOf = (value) => (Array.isArray(value) ? value : [])
 // textOf replaces lone surrogates, which JSON allows and URLs do not.
 const textOf = (value) => (typeof value === 'string' ? value.toWellFormed() : '')
 
-const idsOf = (value) => [...new Set(listOf(value).filter((id) => jobId.test(textOf(id))))]
+export const isJobId = (value) => jobId.test(textOf(value))
+
+const idsOf = (value) => [...new Set(listOf(value).filter(isJobId))]
 
 function parsed(json) {
   try {

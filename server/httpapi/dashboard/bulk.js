@@ -2,8 +2,12 @@
 
 import { ask, idsBody, notice, report, request } from './api.js'
 import { count, plural } from './format.js'
+import { waitOf } from './stepstate.js'
 
 const batchSize = 1000 // the most that the node takes
+
+// actionState returns the state of a job for the actions. A task that sleeps or waits for a batch would only do so again if it ran now.
+export const actionState = (job) => (waitOf(job) ? 'sleeping' : job.state)
 
 // The actions on jobs. states, if set, are the only ones in which an action applies. confirm, if set, takes the state of each job and the
 // number of open batches among them, and asks the user whether to go on.
@@ -13,7 +17,7 @@ export const remove = { label: 'Delete…', path: '/v1/jobs:delete', confirm: co
 
 // A job may finish while the user decides. With unfinished, the node spares it and its result.
 export const cancel = {
-  label: 'Cancel…', path: '/v1/jobs:delete?unfinished=true', states: ['wait-repl', 'queued', 'delayed', 'active'], confirm: confirmCancel, doing: 'Cancelling', done: 'cancelled',
+  label: 'Cancel…', path: '/v1/jobs:delete?unfinished=true', states: ['wait-repl', 'queued', 'delayed', 'sleeping', 'active'], confirm: confirmCancel, doing: 'Cancelling', done: 'cancelled',
 }
 
 export const appliesTo = (action, state) => action.states?.includes(state) ?? true

@@ -61,6 +61,9 @@ export function say(el, value) {
   el.hidden = value === ''
 }
 
+// setTitle sets the title of the browser's tab.
+export const setTitle = (title) => text(document.querySelector('title'), `${title} · ${location.host} · Disqo`)
+
 const versions = new WeakMap() // of elements that "refill" manages
 
 // refill replaces the children of an element with the result of make, but only if version has changed. So the focus and

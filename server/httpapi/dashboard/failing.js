@@ -4,11 +4,19 @@ import { get } from './api.js'
 import { attr, h, keyed, say, text } from './dom.js'
 import { lastError, sinceText } from './failure.js'
 import { count, jobLink, plural } from './format.js'
-import { live } from './live.js'
+import { live, totals } from './live.js'
 import { restAfter } from './scan.js'
 
 const listedMax = 5
 const readEvery = 3000 // milliseconds, at least
+
+// failingSince returns since when most deliveries of a queue fail, or 0. The node's verdict takes minutes to fade, so it does not count for
+// a queue that has lost all its jobs, unless new ones still fail.
+export function failingSince(q) {
+  if (!q.failingSince) return 0
+  const { queued, active, delayed, dead, failed } = totals(q)
+  return queued + active + delayed + dead > 0 || failed > 0 ? q.failingSince : 0
+}
 
 // failingQueues returns the warning of the overview.
 export function failingQueues() {
@@ -23,7 +31,7 @@ export function failingQueues() {
   return {
     el,
     update() {
-      const failing = [...live.queues.values()].filter((q) => q.failingSince).sort((a, b) => b.failingSince - a.failingSince)
+      const failing = [...live.queues.values()].filter(failingSince).sort((a, b) => b.failingSince - a.failingSince)
       el.hidden = failing.length === 0
       text(title, `Most deliveries fail in ${plural(failing.length, 'queue')}`)
       keyed(list, failing.slice(0, listedMax), (q) => q.key, make, (r, q) => text(r.since, ` since ${sinceText(q.failingSince)}`))
@@ -63,10 +71,10 @@ export function failingQueue(k, leaving) {
 
   return {
     el,
-    update(failingSince) {
-      el.hidden = !failingSince
+    update(q) {
+      el.hidden = !failingSince(q)
       if (el.hidden) return
-      text(since, `Most deliveries fail, since ${sinceText(failingSince)}.`)
+      text(since, `Most deliveries fail, since ${sinceText(q.failingSince)}.`)
       if (performance.now() >= readAt) read()
     },
   }

@@ -3,6 +3,7 @@
 import { badge, h, refill, text } from './dom.js'
 import { count, span, time } from './format.js'
 import { now } from './live.js'
+import { traceView } from './trace.js'
 
 export const errorOf = (reason) => (reason ?? '').split(/\r?\n/, 1)[0]
 
@@ -24,7 +25,8 @@ export function lastError(job) {
   return errorOf(job.reason) || (job.textsDropped?.includes('error') ? 'The error was dropped to save memory' : '')
 }
 
-export const crashBadge = (job) => job.crashes > 0 && badge(job.crashes === 1 ? '1 crash' : `${count(job.crashes)} crashes`, 'bad')
+// crashBadge returns the number of a job's crashes, if it has any. recovered says whether the job has succeeded since.
+export const crashBadge = (job, recovered) => job.crashes > 0 && badge(job.crashes === 1 ? '1 crash' : `${count(job.crashes)} crashes`, recovered ? '' : 'bad')
 
 // sinceText returns a time and how long ago it was.
 export const sinceText = (at) => `${time(at)} (${now() - at < 1000 ? 'now' : `${span(now() - at)} ago`})`
@@ -32,16 +34,19 @@ export const sinceText = (at) => `${time(at)} (${now() - at < 1000 ? 'now' : `${
 // crashAdvice says what crashes mean for a job that is still delivered.
 const crashAdvice = 'A crash uses up no try, so this job may kill one worker after another. Bury it, or set “Dead after crashes” in the settings of its queue.'
 
-// lastFailure returns the section of a job's page with its last failure.
+// lastFailure returns the section of a job's page with its last failure. If the job has recovered, the section is plain and its
+// trace is closed.
 export function lastFailure() {
   const when = h('dd')
   const card = h('div', { class: 'card failure' })
-  const el = h('section', { id: 'failure' }, h('h2', null, 'Last failure'), card)
+  const title = h('h2')
+  const el = h('section', { id: 'failure' }, title, card)
 
-  function draw(job) {
+  function draw(job, recovered) {
     const fact = (label, value) => value && [h('dt', null, label), h('dd', null, value)]
     const earlier = job.crashed && job.state !== 'dead' && errorOf(job.lastError ?? job.reason)
     const trace = traceOf(job.lastError ?? job.reason)
+    const view = trace.trim() !== '' && traceView(trace)
     return [
       h('b', { class: 'error' }, lastError(job) || 'No reason was given'),
       h('dl', null,
@@ -50,17 +55,20 @@ export function lastFailure() {
         fact('Crashes', job.crashes > 0 && `${count(job.crashes)}: the connection of a worker ended while it held the job`),
         fact('Earlier error', earlier),
         fact('Dropped', job.textsDropped && `${job.textsDropped.replaceAll(',', ', ')}: the memory for such texts was used up. Other jobs of this queue keep theirs as examples`)),
-      job.crashes > 1 && !['dead', 'finished'].includes(job.state) && h('p', { class: 'problem warn' }, crashAdvice),
-      trace.trim() !== '' && h('pre', { id: 'trace', tabindex: 0, 'aria-label': 'Trace' }, trace),
+      job.crashes > 1 && !recovered && !['dead', 'finished'].includes(job.state) && h('p', { class: 'problem warn' }, crashAdvice),
+      view && recovered ? h('details', null, h('summary', { class: 'browse' }, 'Trace'), view) : view,
     ]
   }
 
   return {
     el,
-    update(job) {
+    update(job, recovered) {
       el.hidden = !job.reason && !job.failedAt
       if (el.hidden) return
-      refill(card, JSON.stringify([job.failedAt, job.reason, job.lastError, job.textsDropped, job.crashes, job.state === 'dead', job.state === 'finished']), () => draw(job))
+      text(title, recovered ? 'Earlier failure' : 'Last failure')
+      card.classList.toggle('past', recovered)
+      const version = [job.failedAt, job.reason, job.lastError, job.textsDropped, job.crashes, job.state === 'dead', job.state === 'finished', recovered]
+      refill(card, JSON.stringify(version), () => draw(job, recovered))
       if (job.failedAt > 0) text(when, sinceText(job.failedAt))
     },
   }

@@ -1,13 +1,16 @@
-import { act, ask, changedMessage, get, idsBody, incomplete, jobPath, mayAct, poll } from './api.js'
+import { act, ask, changedMessage, idsBody, incomplete, jobPath, mayAct, poll } from './api.js'
 import { batchTasks, drawBatchLink } from './batch.js'
 import { isParked } from './batchstate.js'
-import { appliesTo, cancel, isOpenBatch, remove } from './bulk.js'
-import { badge, button, fill, h, keyed, refill, say, text } from './dom.js'
+import { actionState, appliesTo, cancel, isOpenBatch, remove, runNow } from './bulk.js'
+import { badge, button, fill, h, keyed, refill, say, setTitle, text } from './dom.js'
 import { crashBadge, lastFailure } from './failure.js'
 import { count, queueKey, searchLink, shortNode, span, time } from './format.js'
 import { jobProgress, ofBatch, ofWorker } from './jobprogress.js'
-import { scoreText, stateBadge, stateWord, workerName } from './jobrow.js'
+import { jobReader } from './jobread.js'
+import { hasRecovered, scoreText, stateBadge, stateWord, workerName } from './jobrow.js'
 import { live, nodeName, now } from './live.js'
+import { stepList, waitNotice } from './steps.js'
+import { waitOf } from './stepstate.js'
 import { callOf } from './task.js'
 import { taskCard } from './taskcard.js'
 import { drawTimeline } from './timeline.js'
@@ -66,7 +69,7 @@ function buttonsOf(job, reload) {
   const batches = isOpenBatch(job) ? 1 : 0
   const forJobs = [
     job.state === 'dead' && button('Retry', () => change(`${path}:kick?cluster=true`, 'Queued again.'), 'primary'),
-    job.state === 'delayed' && !isParked(job) && button('Run now', () => change('/v1/jobs:run', 'Queued.', idsBody([job.id])), 'primary'),
+    appliesTo(runNow, actionState(job)) && !isParked(job) && button('Run now', () => change('/v1/jobs:run', 'Queued.', idsBody([job.id])), 'primary'),
     job.state === 'active' && hasCopy && button('Nack', () => change(`${path}:nack`, 'Given back.')),
     waits && button('Promote…', async () => {
       const answer = await ask('Another priority', 'The lower, the sooner it is delivered.', 'Promote', { fields: [{ name: 'priority', label: 'Priority', type: 'number', min: 0, value: String(job.priority) }] })
@@ -92,7 +95,10 @@ function buttonsOf(job, reload) {
 const finishedEvery = 10000 // milliseconds between readings of a finished job, whose result may be large
 
 export function job([id], leaving) {
+  const name = h('span', null, id)
   const state = h('span', { class: 'badges' })
+  const heading = h('h1', { class: 'mono' }, name, ' ', state)
+  const subtitle = h('p', { id: 'job-id', class: 'muted mono', hidden: true }, id)
   const actions = h('div', { class: 'buttons', role: 'group', 'aria-label': 'What to do with the job' })
   const facts = h('dl', { class: 'facts' })
   const line = h('ol', { class: 'timeline' })
@@ -102,6 +108,8 @@ export function job([id], leaving) {
   const progressTitle = h('h2')
   const running = h('section', { id: 'progress' }, progressTitle, h('div', { class: 'card' }, progress.el))
   const failure = lastFailure()
+  const wait = waitNotice()
+  const steps = stepList()
   const [body, result] = [viewer('Body'), viewer('Result')]
   const batch = batchTasks(leaving)
   const batchLink = h('p', { id: 'batch-link', class: 'muted', hidden: true })
@@ -114,22 +122,22 @@ export function job([id], leaving) {
   let gone = false // no node knows the job
   let known = null // the last answer, with the last body that was read
 
+  const read = jobReader(id, leaving)
   const load = poll(900, async () => {
     try {
-      const withBody = !known || batch.wantsBody(known)
-      accept(await get(`${jobPath(id)}?cluster=true${withBody ? '' : '&body=false'}`, leaving))
+      accept(await read(known && batch.wantsBody(known)))
     } catch (error) {
       fail(error)
     }
   })
 
-  // accept shows an answer. The first one has the body, and so do some later ones of a batch.
+  // accept shows an answer. The first one has the body, and so do some later ones of a batch or a task.
   function accept(answer) {
     if (answer.body !== undefined) {
       batch.read(answer)
-      if (!answer.batch) drawTask(task, answer)
+      if (!answer.batch && answer.body !== known?.body) drawTask(task, answer)
     }
-    known = { body: known?.body, encoding: known?.encoding, ...answer, readAt: now() }
+    known = { body: known?.body, encoding: known?.encoding, ...answer }
     problem.className = 'problem warn'
     say(problem, incomplete(answer.incomplete))
     show(known)
@@ -143,6 +151,7 @@ export function job([id], leaving) {
     say(problem, error.message)
     if (!gone) return
     fill(state, badge('gone'))
+    wait.el.hidden = true
     if (known) text(problem, 'The job has ended or was deleted, and is not kept. This is how it was last seen.')
     else fill(problem, 'No node knows this job. It is done, was deleted or has expired; only jobs with KEEP stay after that. ', h('a', { href: searchLink({ text: id }) }, 'Search for the ID in other jobs'))
   }
@@ -154,25 +163,34 @@ export function job([id], leaving) {
     body.update(j.body, j.encoding)
   }
 
-  // arrange returns the sections for a batch or for another job.
-  function arrange(isBatch) {
+  // arrange returns the sections for a batch or for another job. A failure comes first, unless it is past.
+  function arrange(isBatch, isPast) {
+    const [failing, failed] = isPast ? [null, failure.el] : [failure.el, null]
     all.classList.toggle('batch', isBatch)
     text(progressTitle, isBatch ? 'Progress of the batch' : 'Progress')
-    if (!isBatch) return [running, failure.el, task, result.el, body.el]
+    if (!isBatch) return [running, failing, task, steps.el, result.el, failed, body.el]
     fill(raw, h('summary', null, 'Raw JSON'), result.el, body.el)
-    return [running, failure.el, batch.el, raw]
+    return [running, failing, batch.el, failed, raw]
   }
 
   function show(j) {
-    const parked = isParked(j)
+    const parked = isParked(j) || Boolean(waitOf(j))
+    const recovered = hasRecovered(j)
+    text(name, j.task ?? id)
+    if (!leaving.aborted) setTitle(j.task ?? id)
+    heading.classList.toggle('mono', !j.task)
+    subtitle.hidden = !j.task
     all.hidden = false
-    refill(content, Boolean(j.batch), () => arrange(Boolean(j.batch)))
+    failure.update(j, recovered)
+    const isPast = recovered && !failure.el.hidden // moving the sections takes the focus from them
+    refill(content, `${Boolean(j.batch)} ${isPast}`, () => arrange(Boolean(j.batch), isPast))
     drawBatchLink(batchLink, j)
     actions.hidden = !mayAct()
-    refill(state, `${stateWord(j)} ${j.crashes}`, () => [stateBadge(j), crashBadge(j)])
+    refill(state, `${stateWord(j)} ${j.crashes}`, () => [stateBadge(j), crashBadge(j, recovered)])
     progress.update(j)
     running.hidden = progress.el.hidden
-    failure.update(j)
+    wait.update(j)
+    steps.update(j)
     refill(actions, `${j.state} ${parked} ${j.priority} ${j.crashed} ${Boolean(j.reason)}`, () => buttonsOf(j, () => load(true)))
     if (j.batch) batch.update()
     drawRaw(j)
@@ -183,7 +201,7 @@ export function job([id], leaving) {
   }
 
   return {
-    el: h('div', null, h('div', { class: 'head' }, h('h1', { class: 'mono' }, id, ' ', state), actions), batchLink, problem, all),
+    el: h('div', null, h('div', { class: 'head' }, h('div', null, heading, subtitle), actions), batchLink, problem, wait.el, all),
     title: id,
     update() {
       const isFresh = known?.state === 'finished' && now() - known.readAt < finishedEvery

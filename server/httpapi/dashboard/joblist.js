@@ -1,5 +1,5 @@
 import { incomplete, mayAct, notice } from './api.js'
-import { apply, isOpenBatch } from './bulk.js'
+import { actionState, apply, isOpenBatch } from './bulk.js'
 import { button, h, keyed, say, table, text } from './dom.js'
 import { count, plural } from './format.js'
 import { jobQuery } from './jobquery.js'
@@ -8,6 +8,8 @@ import { now } from './live.js'
 import { progress } from './progress.js'
 import { Page, Scan, restAfter } from './scan.js'
 import { selection } from './selection.js'
+import { maySleep, readSteps } from './stepstate.js'
+import { loadSummary } from './summary.js'
 
 const pageSize = 50
 const sortedMax = 150 // a list is read this far at first, so that a short one is complete and can be sorted
@@ -22,6 +24,9 @@ const orders = {
   delayed: { words: 'soonest first', rank: dueAt },
 }
 
+// listed returns a job of a scan as a list needs it. QPEEK has no state.
+const listed = (job) => ({ state: 'queued', ...job, readAt: now(), steps: maySleep(job) ? readSteps(job) : null })
+
 // jobList returns a table of jobs, which the user can select and change. Its options are:
 //
 //   query     which jobs it lists; see jobQuery
@@ -34,6 +39,7 @@ const orders = {
 //   leaving   a signal that ends its work
 export function jobList({ query, peek, state, none, wanted, repeats, onChange, leaving }) {
   const columns = columnsFor(state)
+  const list = { wanted, within: { queue: query.queue, state: query.state } }
   const order = orders[query.state] ?? newestFirst
   const jobs = table('Jobs', columns)
   const work = progress(leaving)
@@ -58,7 +64,7 @@ export function jobList({ query, peek, state, none, wanted, repeats, onChange, l
   // read continues a pass until it has enough jobs, or all.
   async function read(p, enough, signal, afterStep) {
     while (!p.scan.done && p.found.size <= enough) {
-      for (const job of await p.scan.next(signal)) p.found.set(job.id, { state: 'queued', ...job, readAt: now() }) // QPEEK has no state
+      for (const job of await p.scan.next(signal)) p.found.set(job.id, listed(job))
       afterStep?.()
     }
     if (!p.scan.done || p.sorted || peek || limit > pageSize) return // rows must not move after "Show more"
@@ -127,7 +133,7 @@ export function jobList({ query, peek, state, none, wanted, repeats, onChange, l
       while (!scan.done && states.size < selectedMax) {
         show(`Selecting: ${count(states.size)} found`)
         for (const job of await scan.next(signal)) {
-          states.set(job.id, job.state)
+          states.set(job.id, actionState(job.truncated ? { ...listed(job), steps: pass.found.get(job.id)?.steps } : listed(job)))
           if (isOpenBatch(job)) batches.add(job.id)
         }
       }
@@ -149,14 +155,28 @@ export function jobList({ query, peek, state, none, wanted, repeats, onChange, l
   }
 
   function makeRow(job) {
-    const r = jobRow(columns, job, { wanted, within: { queue: query.queue, state: query.state } })
+    const r = jobRow(columns, job, list)
     if (isOpenBatch(job)) batches.add(job.id)
     r.box.addEventListener('change', () => chosen.set([r.job], r.box.checked))
     return r
   }
 
+  // loadSteps reads the steps that are cut off from a large body. Each new sleep or batch changes the size of that.
+  function loadSteps(r, job) {
+    r.bodyBytes = job.bodyBytes
+    loadSummary(r.cells.body, job.id, list).then((whole) => {
+      if (!whole) return
+      r.steps = readSteps(whole)
+      updateRow(r, r.job)
+    })
+  }
+
   function updateRow(r, job) {
     r.job = job
+    if (job.truncated && maySleep(job)) {
+      job.steps = r.steps
+      if (job.bodyBytes !== r.bodyBytes) loadSteps(r, job)
+    }
     r.box.checked = chosen.has(job.id)
     r.box.hidden = !mayAct()
     updateJobRow(r, job, wanted)

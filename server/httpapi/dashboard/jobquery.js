@@ -3,6 +3,33 @@
 import { key } from './format.js'
 
 const uniqueKeyMax = 512 // bytes
+const searchMax = 2048 // bytes
+
+const sizeOf = (text) => new TextEncoder().encode(text).length
+
+// The parts in which arguments, as lists show them, differ from JSON: a string, which may lack its end; the colon before a value; and a
+// comma or brace, with a look at whether a name follows.
+const shownParts = /("(?:[^"\\]|\\.)*"?)|(: )(?=["{[\d-]|true|false|null)|(, |\{)(?=([^"{[,][^"{,]*?: )?)/g
+
+// unescaped decodes the escapes in a string of JSON. The node does the same with bodies, whose encoders escape different characters.
+const unescaped = (string) => string.replace(/\\(?:u[0-9a-f]{4}|["\\/bfnrt])/g, (escape) => JSON.parse(`"${escape}"`))
+
+// asJSON returns what a body has where a list shows a text such as `order: 7, to: "ada"`. space follows each colon and comma. The first
+// name gets no opening quote, because the text may begin within it.
+function asJSON(text, space) {
+  return text.replace(shownParts, (_, string, colon, opener, name, at) => {
+    if (string) return unescaped(string)
+    if (colon) return `${text[at - 1] === '"' ? '' : '"'}:${space}`
+    return `${opener === '{' ? '{' : `,${space}`}${name ? '"' : ''}`
+  }).toWellFormed()
+}
+
+// spellings returns a text, and what it stands for in JSON without and with spaces.
+function spellings(text) {
+  const mayBeArguments = /(?:: |, )(?:["{[\d-]|true|false|null)|^".*\\/.test(text)
+  const others = mayBeArguments ? [asJSON(text, ''), asJSON(text, ' ')] : []
+  return [...new Set([text, ...others.filter((other) => sizeOf(other) <= searchMax)])]
+}
 
 // groupings are the parameters with which a reason also selects others like it.
 export const groupings = ['similar', 'samecause']
@@ -25,6 +52,6 @@ export function jobQuery({ queue, state = '', reason, text = '', byTask }) {
   if (text === '') return { paths: [base], order: orders[state] }
   // With its quotes, the name is found however the JSON is spaced. But so is an argument with the same text, or a name in another case.
   if (byTask) return { paths: [`${base}&search=${key(`"${text}"`)}`], keeps: (job) => job.task === text }
-  const byKey = new TextEncoder().encode(text).length <= uniqueKeyMax ? [`${base}&unique=${key(text)}`] : []
-  return { paths: [...byKey, `${base}&search=${key(text)}`] }
+  const byKey = sizeOf(text) <= uniqueKeyMax ? [`${base}&unique=${key(text)}`] : []
+  return { paths: [...byKey, ...spellings(text).map((spelling) => `${base}&search=${key(spelling)}`)] }
 }

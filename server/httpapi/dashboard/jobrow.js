@@ -3,18 +3,25 @@
 import { isParked } from './batchstate.js'
 import { attr, badge, h, refill, row, text, visible } from './dom.js'
 import { crashBadge, lastError, stateName, stateOf } from './failure.js'
-import { jobLink, queueKey, shortJob, span } from './format.js'
+import { jobLink, queueKey, shortJob, span, time } from './format.js'
 import { jobProgress, ofWorker } from './jobprogress.js'
 import { now } from './live.js'
+import { waitOf } from './stepstate.js'
 import { excerpt, indexOfText, showSummary } from './summary.js'
 
+// phaseOf is like stateOf, but tells the delays apart that are no retries: a batch is parked, and a task sleeps or waits for a batch.
+export const phaseOf = (job) => (isParked(job) ? 'parked' : { sleep: 'sleeping', batch: 'waiting' }[waitOf(job)?.kind] ?? stateOf(job))
+
 // stateWord returns the state of a job as users see it.
-export const stateWord = (job) => (isParked(job) ? 'waiting' : stateName(stateOf(job)))
+export const stateWord = (job) => (isParked(job) ? 'waiting' : stateName(phaseOf(job)))
+
+// hasRecovered reports whether the failures of a job are behind it.
+export const hasRecovered = (job) => job.outcome === 'done' || Boolean(waitOf(job))
 
 // stateBadge returns the badge with the state of a job. That of a finished job is its outcome.
 export function stateBadge(job) {
   const word = job.state === 'finished' ? job.outcome : stateWord(job)
-  return badge(word, { dead: 'bad', failed: 'bad', done: 'good', leased: 'busy', waiting: 'busy', retrying: 'warn', expired: 'warn' }[word])
+  return badge(word, { dead: 'bad', failed: 'bad', done: 'good', leased: 'busy', waiting: 'busy', sleeping: 'busy', retrying: 'warn', expired: 'warn' }[word])
 }
 
 // workerName returns who has a job.
@@ -45,13 +52,15 @@ const details = {
   active: (j) => [j.worker && `${workerName(j.worker)} for ${span(now() - j.worker.since)}`, earlierError(j)],
   finished: (j) => (j.outcome === 'failed' ? failure(j) : [resultText(j)]),
   parked: (j) => ['waits for its tasks', earlierError(j)],
+  sleeping: (j) => [`sleeps until ${time(waitOf(j).until)}`, `in ${span(waitOf(j).until - now())}, at the step ${waitOf(j).name}`],
+  waiting: (j) => ['waits for a batch', `at the step ${waitOf(j).name}`],
   gone: () => ['No node knows it any more'],
   unreadable: (j) => [j.problem],
 }
 
 // detailsOf returns the details of a job. If a wanted text is elsewhere, such as in the trace, its line becomes the remark.
 function detailsOf(job, wanted) {
-  const shown = details[isParked(job) ? 'parked' : stateOf(job)]?.(job) ?? []
+  const shown = details[phaseOf(job)]?.(job) ?? []
   const has = (s) => Boolean(s) && indexOfText(s, wanted) >= 0
   const found = !shown.some(has) && [job.unique && `key ${job.unique}`, ...(job.lastError ?? job.reason)?.split('\n') ?? [], job.failedBy, job.group && `group ${job.group}`, job.result].find(has)
   return [shown[0] || '–', found ? found.trim() : shown[1] || '']
@@ -102,8 +111,8 @@ const cellTexts = {
   score: (j) => scoreText(j.score ?? '–'),
   tries: (j) => (j.maxTries > 0 ? `${j.tries} of ${j.maxTries}` : Math.max(j.tries, j.nacks)), // a plain job counts only its NACKs
   age: (j) => span(now() - j.ctime / 1e6),
-  failed: (j) => ago(j.failedAt),
-  due: (j) => (isParked(j) ? '–' : `in ${span(dueAt(j) - now())}`),
+  failed: (j) => (waitOf(j) ? '–' : ago(j.failedAt)),
+  due: (j) => (isParked(j) || waitOf(j) ? '–' : `in ${span(dueAt(j) - now())}`),
   died: (j) => ago(j.diedAt),
   ended: (j) => ago(j.endedAt),
 }
@@ -120,5 +129,5 @@ export function updateJobRow(r, job, wanted) {
   attr(r.detail, 'title', visible(detail))
   r.progress.update(job)
   refill(r.remark, remark, () => excerpt(remark, wanted))
-  refill(r.crashes, job.crashes, () => crashBadge(job))
+  refill(r.crashes, `${job.crashes} ${hasRecovered(job)}`, () => crashBadge(job, hasRecovered(job)))
 }

@@ -1,4 +1,4 @@
-import { attr, h, say, text } from './dom.js'
+import { attr, h, say, setTitle, text } from './dom.js'
 import { decoded, jobLink, searchLink, time } from './format.js'
 import { follow, listen, live } from './live.js'
 import { membershipWarning } from './membership.js'
@@ -45,7 +45,7 @@ function navigate(first) {
   view.el.hidden = live.node === null
   main.replaceChildren(connecting, view.el)
   main.querySelector('[aria-selected="true"]')?.scrollIntoView({ block: 'nearest', inline: 'center' })
-  document.title = `${view.title} · ${location.host} · Disqo`
+  setTitle(view.title)
   for (const a of nav.children) attr(a, 'aria-current', a.getAttribute('href') === `#/${name}` && 'page')
   nav.querySelector('[aria-current]')?.scrollIntoView({ block: 'nearest', inline: 'center' })
   if (!first) (document.getElementById(view.focus) ?? main).focus({ preventScroll: true })

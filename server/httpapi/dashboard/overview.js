@@ -3,13 +3,14 @@ import { bytes, client, count, latency, rate, searchLink, shortNode, span, time 
 import { charts, meter, spark } from './chart.js'
 import { driftWarning } from './drift.js'
 import { expiryWarning } from './expired.js'
-import { failingQueues } from './failing.js'
+import { failingQueues, failingSince } from './failing.js'
 import { idleWorkers } from './idle.js'
 import { live, now, series, totals } from './live.js'
 import { isSilent } from './membership.js'
 import { obstacleName } from './options.js'
 import { fullness, refusalLabel, refusalWarning } from './refusal.js'
 import { colourOf, figureText, figures, queueTiles } from './tiles.js'
+import { unknownTasks } from './unknown.js'
 
 const page = 100 // how many rows "Show more" adds
 
@@ -44,7 +45,7 @@ function badgesOf(q) {
   // Without queued jobs, the pause that holds jobs back is one of the input.
   const holdsDueJobs = q.waitsFor === 'pause' && (q.pause === 'in' || totals(q).queued === 0)
   const pause = paused && badge(holdsDueJobs ? 'paused: due jobs wait' : 'paused', 'warn')
-  return [q.sorted && badge('sorted set'), q.failingSince && failingBadge(q.failingSince), pause, refuses && badge('refuses new jobs', 'warn'), limited, unserved].filter(Boolean)
+  return [q.sorted && badge('sorted set'), failingSince(q) && failingBadge(q.failingSince), pause, refuses && badge('refuses new jobs', 'warn'), limited, unserved].filter(Boolean)
 }
 
 // updateBadges replaces the badges of a queue if they have changed.
@@ -80,7 +81,7 @@ const nodeColumns = [
   { name: 'state', label: 'State' },
   { name: 'memory', label: 'Memory', title: 'Measured against the point where the node begins to refuse new jobs' },
   { name: 'rtt', label: 'Round trip', num: true },
-  { name: 'outbox', label: 'Outbox', num: true },
+  { name: 'unsent', label: 'Unsent bytes', title: 'What this node has yet to send to that one', num: true },
 ]
 const zoneColumn = nodeColumns.findIndex((c) => c.name === 'zone')
 
@@ -139,7 +140,7 @@ function nodes() {
     r.used.update(fullness(n))
     text(r.words, known ? memoryText(n) : 'unknown')
     text(r.cells.rtt, n.self || isSilent(n) ? '–' : latency(n.roundTripSeconds))
-    text(r.cells.outbox, n.self || isSilent(n) ? '–' : bytes(n.outboxBytes))
+    text(r.cells.unsent, n.self || isSilent(n) ? '–' : bytes(n.outboxBytes))
   }
   return {
     el: t.el,
@@ -164,6 +165,7 @@ export function overview(_, leaving) {
   const ownFigures = queueTiles(stateLink, [['clients', 'Clients'], ['memory', 'Memory']])
   const countIdle = idleWorkers(leaving)
   const failing = failingQueues()
+  const unknown = unknownTasks(leaving)
   const partial = h('p', { class: 'problem warn', hidden: true })
   const refusal = refusalWarning()
   const drift = driftWarning()
@@ -199,7 +201,7 @@ export function overview(_, leaving) {
     const wanted = kept.filter.toLowerCase()
     const found = [...live.queues.values()].filter((q) => q.name.toLowerCase().includes(wanted))
     const value = { name: (q) => q.name, oldest: (q) => age(totals(q)) }[kept.sort] ?? ((q) => totals(q)[kept.sort])
-    const fails = (q) => Number(kept.failingFirst && q.failingSince > 0)
+    const fails = (q) => Number(kept.failingFirst && failingSince(q) > 0)
     found.sort((a, b) => {
       const [x, y] = [value(a), value(b)]
       const order = x < y ? -1 : x > y ? 1 : 0
@@ -226,6 +228,7 @@ export function overview(_, leaving) {
     drift.update()
     expired.update()
     failing.update()
+    unknown.update(all.delayed)
     const [taking, known] = [node.cluster?.nodes ?? 1, node.peers.length + 1]
     text(clusterTitle, taking === known ? `All ${count(known)} nodes` : `${count(taking)} of ${count(known)} nodes`)
     graphs.update(all)
@@ -248,7 +251,7 @@ export function overview(_, leaving) {
 
   const el = h('div', { class: 'overview' },
     h('h1', { class: 'hidden' }, 'Overview'),
-    refusal.el, partial, drift.el, failing.el, expired.el, clusterSection, ownFigures.el, graphs.el,
+    refusal.el, partial, drift.el, failing.el, unknown.el, expired.el, clusterSection, ownFigures.el, graphs.el,
     h('section', { id: 'queue-list' },
       h('div', { class: 'head' }, h('h2', null, 'Queues ', total), h('label', { class: 'hidden', for: 'filter' }, 'Filter queues'), filter),
       rest, h('div', { class: 'card' }, queues.el, empty), more),

@@ -153,7 +153,7 @@ export function queue([typed, wanted, match, typedReason], leaving) {
     const q = live.queues.get(k) ?? unlisted
     const all = totals(q)
     figures.update(all)
-    failing.update(q.failingSince)
+    failing.update(q)
     states.update({ ...all, groups: described?.cluster.groups }, hasGroups(settings.options()))
     graphs.update(all)
     say(partial, partialTotals())

@@ -5,15 +5,16 @@ const firstCount = 200
 const countMax = 1000
 
 // Scan reads lists with cursors, step by step. Each path has a query. name is the field of the answers with the items.
-// keeps tells which items it returns.
+// keeps tells which items it returns. A step asks for at most pageSize of them.
 export class Scan {
   steps = 0
   silentNodes = new Set() // IDs of the nodes that did not answer
 
-  constructor(paths, name, keeps = () => true) {
+  constructor(paths, name, keeps = () => true, pageSize = countMax) {
     this.name = name
     this.keeps = keeps
-    this.open = paths.map((path) => ({ path, cursor: '0', count: firstCount }))
+    this.pageSize = pageSize
+    this.open = paths.map((path) => ({ path, cursor: '0', count: Math.min(firstCount, pageSize) }))
   }
 
   get done() {
@@ -25,7 +26,7 @@ export class Scan {
     const pages = await Promise.all(this.open.map(({ path, cursor, count }) => get(`${path}&cursor=${encodeURIComponent(cursor)}&count=${count}`, signal)))
     signal.throwIfAborted()
     this.steps++
-    this.open = this.open.map(({ path }, i) => ({ path, cursor: pages[i].cursor, count: countMax })).filter(({ cursor }) => cursor !== '0')
+    this.open = this.open.map(({ path }, i) => ({ path, cursor: pages[i].cursor, count: this.pageSize })).filter(({ cursor }) => cursor !== '0')
     for (const id of pages.flatMap((page) => page.incomplete ?? [])) this.silentNodes.add(id)
     return pages.flatMap((page) => page[this.name]).filter(this.keeps)
   }
@@ -55,3 +56,10 @@ export class Page {
 // restAfter returns how many milliseconds to wait before a scan is repeated, so that an open page keeps the nodes busy for
 // at most a tenth of the time.
 export const restAfter = (took) => Math.max(900, 10 * took)
+
+// A body is read again after two seconds at the earliest, and one of 4 MiB after ten.
+const restMin = 2000 // milliseconds
+const charactersPerMillisecond = 420
+
+// restAfterBody returns how many milliseconds to wait before a body that changes is read again.
+export const restAfterBody = (body) => Math.max(restMin, body.length / charactersPerMillisecond)

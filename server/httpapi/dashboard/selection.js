@@ -1,5 +1,5 @@
 import { mayAct } from './api.js'
-import { appliesTo, cancel, remove, retry, runNow } from './bulk.js'
+import { actionState, appliesTo, cancel, remove, retry, runNow } from './bulk.js'
 import { button, h, text } from './dom.js'
 import { count } from './format.js'
 
@@ -18,7 +18,7 @@ export function selection({ changed, selectAll, act }) {
   }
   function set(jobs, on) {
     for (const job of jobs) {
-      if (on) states.set(job.id, job.state)
+      if (on) states.set(job.id, actionState(job))
       else states.delete(job.id)
     }
     replace(states)

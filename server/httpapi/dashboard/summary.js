@@ -4,6 +4,7 @@ import { get, jobPath } from './api.js'
 import { fill, h, visible } from './dom.js'
 import { searchLink } from './format.js'
 import { jobProgress, ofBatch } from './jobprogress.js'
+import { maySleep } from './stepstate.js'
 import { callOf } from './task.js'
 
 const lineMax = 300 // characters; no screen shows more
@@ -42,15 +43,22 @@ function draw(el, job, { wanted, within }) {
 
 let loading = Promise.resolve() // one body at a time, so that the requests of the page itself do not wait
 
-// loadSummary loads a job and shows its body in el, if that is still on the page. If it fails, el stays as it is: the
-// job may have ended, and the list reports errors of the connection.
+// loadSummary loads a job and shows its body in el, if that is still on the page. It resolves to the job, or to null. If it fails, el
+// stays as it is: the job may have ended, and the list reports errors of the connection.
 export function loadSummary(el, id, list = {}) {
-  loading = loading.then(async () => el.isConnected && draw(el, await get(`${jobPath(id)}?cluster=true`), list)).catch(() => {})
+  loading = loading.then(async () => {
+    if (!el.isConnected) return null
+    const job = await get(`${jobPath(id)}?cluster=true`)
+    draw(el, job, list)
+    return job
+  }).catch(() => null)
+  return loading
 }
 
 // showSummary shows the task and arguments of a job of a list, or else its body. list has wanted, a text to mark, and within, the
-// queue and state of its jobs. For a batch, the result is its progress, which the caller keeps up to date.
+// queue and state of its jobs. For a batch, the result is its progress, which the caller keeps up to date. The caller also loads the
+// large body of a job that may sleep, because it needs the steps.
 export function showSummary(el, job, list) {
-  if (job.task && !job.batch && job.truncated && job.bodyBytes <= wholeBytesMax) loadSummary(el, job.id, list)
+  if (job.task && !job.batch && job.truncated && job.bodyBytes <= wholeBytesMax && !maySleep(job)) loadSummary(el, job.id, list)
   return draw(el, job, list)
 }

@@ -3,6 +3,7 @@
 import { bytesOf, plural } from './format.js'
 import { Fields, Literal, field, oneLine, parse } from './json.js'
 import { unserialize } from './php.js'
+import { stepsIn } from './stepstate.js'
 
 const isText = (value) => typeof value === 'string'
 const positional = (values) => (Array.isArray(values) ? values.map((v) => ['', v]) : [])
@@ -87,7 +88,8 @@ function fromBatch(message) {
 // shown as it is.
 function disqo(message) {
   const args = field(message, 'args')
-  if (args === undefined && named(message).some(([key]) => !ownFields.has(key))) return null
+  const isOwn = ([key]) => ownFields.has(key) || (key === 'steps' && stepsIn(message) !== null)
+  if (args === undefined && !named(message).every(isOwn)) return null
   return { framework: 'Disqo', args: [...named(args), ...fromBatch(message)] }
 }
 

@@ -1,19 +1,20 @@
 // This file shows a long list of job IDs, one page at a time. It reads only the jobs on that page.
 
-import { get, jobPath, poll } from './api.js'
+import { poll } from './api.js'
 import { button, h, keyed, table, text } from './dom.js'
 import { count } from './format.js'
+import { jobReader } from './jobread.js'
 import { columnsFor, jobRow, updateJobRow } from './jobrow.js'
-import { now } from './live.js'
 import { showSummary } from './summary.js'
 
 const pageSize = 10
 const readEvery = 3000 // milliseconds
 const columns = columnsFor('tasks')
 
-function makeRow(id) {
+function makeRow(id, leaving) {
   const r = jobRow(columns, { id, body: '' }, {})
   r.box.remove()
+  r.read = jobReader(id, leaving)
   return r
 }
 
@@ -21,7 +22,7 @@ function makeRow(id) {
 function accept(r, job) {
   if (!r.hasBody) r.batch = showSummary(r.cells.body, job, {})
   r.hasBody = true
-  r.job = { ...job, readAt: now() }
+  r.job = job
   r.settled = job.state === 'finished'
 }
 
@@ -58,7 +59,7 @@ export function taskList(caption, home, leaving) {
     for (const [id, r] of rows) {
       if (leaving.aborted) return
       if (r.settled || !rows.has(id)) continue
-      await get(`${jobPath(id)}?cluster=true&body=${!r.hasBody}`, leaving).then((job) => accept(r, job), (error) => fail(r, error))
+      await r.read().then((job) => accept(r, job), (error) => fail(r, error))
       updateJobRow(r, r.job)
     }
   })
@@ -72,7 +73,7 @@ export function taskList(caption, home, leaving) {
     const focused = el.contains(document.activeElement) ? document.activeElement : null
     const page = ids.slice(start, start + pageSize)
     const hasNewRows = page.some((id) => !rows.has(id))
-    rows = new Map(page.map((id) => [id, rows.get(id) ?? makeRow(id)]))
+    rows = new Map(page.map((id) => [id, rows.get(id) ?? makeRow(id, leaving)]))
     keyed(tasks.body, page, (id) => id, (id) => rows.get(id), (r) => r.job && updateJobRow(r, r.job))
     el.hidden = page.length === 0
     back.disabled = start === 0

@@ -1,8 +1,7 @@
-import { isParked } from './batchstate.js'
 import { attr, h, keyed, text } from './dom.js'
 import { errorOf } from './failure.js'
 import { count, span, time } from './format.js'
-import { dueAt, workerName } from './jobrow.js'
+import { dueAt, phaseOf, workerName } from './jobrow.js'
 import { now } from './live.js'
 
 const outcomes = { done: 'done', deleted: 'deleted before it was done', expired: 'expired before it was done' }
@@ -26,6 +25,8 @@ const present = {
   queued: () => [[null, 'now in its queue']],
   delayed: (job) => [[dueAt(job), `queued, after its ${job.backingOff ? 'back-off' : 'delay'}`]],
   parked: (job) => [[null, 'now waiting for its tasks'], [dueAt(job), 'queued again, unless a worker follows it']],
+  sleeping: (job) => [[null, 'now sleeping'], [dueAt(job), 'queued, after its sleep']],
+  waiting: (job) => [[null, 'now waiting for a batch'], [dueAt(job), 'queued, to look at the batch']],
   active: (job) => [
     job.worker ? [job.worker.since, `delivered to ${workerName(job.worker)}`] : [null, 'delivered'],
     job.nextRequeueWithin > 0 && [dueAt(job), `${isLastTry(job) ? 'dead' : 'queued again'}, unless acknowledged`],
@@ -49,7 +50,8 @@ function lastEvent(job) {
 function eventsOf(job) {
   const made = job.ctime / 1e6
   const due = made + job.delay * 1000
-  const state = isParked(job) ? 'parked' : job.state
+  const phase = phaseOf(job)
+  const state = phase === 'retrying' || phase === 'scheduled' ? 'delayed' : phase
   const waited = job.delay > 0 && state !== 'delayed' && due < (job.endedAt || job.diedAt || now())
   return [
     [made, 'added'],

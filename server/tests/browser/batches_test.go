@@ -109,7 +109,7 @@ func TestBatchPage(t *testing.T) {
 	b.clickInRow("image: 0", "a")
 	b.seeIn("#batch-link", "Task number 0 of the batch")
 	b.eval("document.querySelector('#batch-link a').click()")
-	b.seeIn("h1", id)
+	b.seeIn("#job-id", id)
 	final := c.Job("albums", fmt.Sprintf(`{"task":"publish","batch":{"dead":1},"failed":[%q]}`, tasks[0]), "UNIQUE", id+":then")
 	b.visit(jobView(final))
 	b.seeIn("#batch-link", "The final task of the batch")
@@ -235,7 +235,7 @@ func TestMalformedBatches(t *testing.T) {
 	} {
 		id := c.Job("albums", test.body)
 		b.visit(jobView(id))
-		b.seeIn("h1", id)
+		b.seeIn("#job-id", id)
 		b.seeIn("#batch", test.sees)
 		b.see("now in its queue")
 		b.hasNoMarkup()

@@ -72,7 +72,7 @@ func TestEndOfTTL(t *testing.T) {
 		{dead, "deleted, unless it is retried"},
 	} {
 		b.visit(jobView(test.id))
-		b.seeIn("h1", test.id)
+		b.seeIn("main .head", test.id)
 		b.seeIn(".timeline", test.event)
 	}
 	b.seeIn(".timeline li:last-child", "in 6 d 23 h")

@@ -41,6 +41,7 @@ func TestOnCall(t *testing.T) {
 
 	b := open(t, c, "", false)
 	b.see("All 3 nodes")
+	b.seeIn("#nodes th", "Unsent bytes")
 	b.tile("retrying", "60")
 	b.tile("scheduled", "61")
 	b.seeIn("#queue-list tbody tr:first-child", "failing for")
@@ -139,4 +140,41 @@ func TestLatestDeadFirst(t *testing.T) {
 	b.see("The latest 50")
 	b.click("Show more")
 	b.rows(100)
+}
+
+// The page of a job that has succeeded after all begins with its task and result, and nothing on it is red.
+func TestSuccessAfterRetry(t *testing.T) {
+	t.Parallel()
+	c := servertest.Start(t, "--http-port", "0").Dial(t)
+	id := c.Job("orders", `{"task":"charge"}`, "KEEP", "3600")
+	require.Equal(t, ":1\r\n", c.Do("NACK", lease(t, c, "orders"), "REASON", "Timeout\nin gateway.py"))
+	b := open(t, c, "", false)
+	b.visit(jobView(id))
+	const sections = "[...document.querySelectorAll('.columns > :first-child h2')].filter((e) => e.checkVisibility()).map((e) => e.firstChild.data.trim()).join()"
+	const isRed = "getComputedStyle(document.querySelector('#failure .error')).color !== getComputedStyle(document.body).color"
+	b.until(sections + " === 'Last failure,Task,Body' && " + isRed)
+	require.Equal(t, ":1\r\n", c.Do("ACKJOB", lease(t, c, "orders"), "RESULT", "paid"))
+	b.until(sections + " === 'Task,Result,Earlier failure,Body'")
+	require.Equal(t, false, b.eval(isRed))
+	require.NotContains(t, b.shown("main"), "gateway.py")
+	b.click("Trace")
+	b.seeIn("#trace", "gateway.py")
+}
+
+func TestPurgedQueueIsNotFailing(t *testing.T) {
+	t.Parallel()
+	c := servertest.Start(t, "--http-port", "0").Dial(t)
+	for range 30 {
+		fail(t, c, "mail", "x", "DELAY", "3600", "REASON", "Timeout")
+	}
+	b := open(t, c, "", false)
+	b.click("mail")
+	b.seeIn("h1", "failing for")
+	b.click("Purge…")
+	b.click("Purge")
+	b.until("!/failing for|Most deliveries fail/.test(document.body.innerText)")
+	b.visit("#/")
+	b.seeIn("#queue-list", "mail")
+	require.NotRegexp(t, "failing for|Most deliveries fail", b.shown("main"))
+	require.NotZero(t, c.Fields("QSTAT", "mail", "CLUSTER")["failing-since"], "the node's verdict has faded, so the test shows nothing")
 }

@@ -162,3 +162,28 @@ func TestCancelBatch(t *testing.T) {
 	b.click("Cancel…")
 	b.seeIn("dialog", "1 of them is a batch. "+warning)
 }
+
+// Arguments that are copied from a list find their jobs, however the JSON is spaced and escaped.
+func TestSearchArguments(t *testing.T) {
+	t.Parallel()
+	c := servertest.Start(t, "--http-port", "0").Dial(t)
+	c.Job("mail", `{"task":"send","args":{"order":7,"to":"Zoë, \"Z\": 1","full name":{"parts":["a","b"],"ok":true},"n":-1.10}}`)
+	c.Job("mail", `{"task": "send", "args": {"order": 7, "to": "Zo\u00eb, \"Z\": 1", "full name": {"parts": ["a", "b"], "ok": true}, "n": -1.10}}`)
+	c.Job("mail", `{"task":"send","args":{"order":8,"n":7}}`)
+	c.Job("notes", "about order: 7")
+	b := open(t, c, "", false)
+	const line = `order: 7, to: "Zoë, \"Z\": 1", full name: {parts: ["a", "b"], ok: true}, n: -1.10`
+	for _, test := range []struct {
+		text string
+		jobs int
+	}{{line, 2}, {line[2:20], 2}, {"order: 7", 3}, {`"Zoë, \"Z\": 1"`, 2}, {`["a", "b"]`, 2}, {"ok: true}, n: -1", 2}, {"order: 8, n: 7", 1}} {
+		b.search(test.text)
+		b.seeIn("#jobs [role=status]", fmt.Sprint(test.jobs, " job"))
+		b.rows(test.jobs)
+		b.seeIn("#jobs mark", test.text)
+	}
+	for _, text := range []string{"order: 9", strings.Repeat("a: 1, ", 340)} {
+		b.search(text)
+		b.see("No job has this number")
+	}
+}
