@@ -15,6 +15,7 @@ type job struct {
 	priority    uint32
 	delay       time.Duration // with which it was added
 	created     int64         // in nanoseconds since 1970
+	queued      bool
 	delayed     bool
 	dueIn       time.Duration // if it is delayed
 }
@@ -41,11 +42,17 @@ func unfinished(ctx context.Context, c *client.Client) (jobs []job, err error) {
 	}
 }
 
-func parseJob(shown any) (j job) {
+// fieldsOf reads a reply that has names and values in turn.
+func fieldsOf(reply any) map[any]any {
 	fields := map[any]any{}
-	for list, _ := shown.([]any); len(list) >= 2; list = list[2:] {
+	for list, _ := reply.([]any); len(list) >= 2; list = list[2:] {
 		fields[list[0]] = list[1]
 	}
+	return fields
+}
+
+func parseJob(shown any) (j job) {
+	fields := fieldsOf(shown)
 	j.queue, _ = fields["queue"].(string)
 	j.body, _ = fields["body"].(string)
 	j.key, _ = fields["unique"].(string)
@@ -55,6 +62,7 @@ func parseJob(shown any) (j job) {
 	seconds, _ := fields["delay"].(int64)
 	j.delay = time.Duration(seconds) * time.Second
 	j.created, _ = fields["ctime"].(int64)
+	j.queued = fields["state"] == "queued"
 	j.delayed = fields["state"] == "delayed"
 	milliseconds, _ := fields["next-requeue-within"].(int64)
 	j.dueIn = time.Duration(milliseconds) * time.Millisecond

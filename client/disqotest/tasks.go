@@ -11,6 +11,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/redis/go-redis/v9"
+
 	"github.com/disqo/disqo/client"
 	"github.com/disqo/disqo/client/internal/link"
 	"github.com/disqo/disqo/client/task"
@@ -142,15 +144,36 @@ func (r *taskRun) advance(delayed []job) bool {
 	return false
 }
 
-// pending returns the unfinished jobs in the worker's queues. One job stands for a backlog, which would take long to list.
+// pending returns the unfinished jobs in the worker's queues, except those that wait behind a delayed job of their group. One job stands for a
+// backlog, which would take long to list.
 func (r *taskRun) pending(ctx context.Context) ([]job, error) {
+	var heldUp []string // queues
 	for _, queue := range r.worker.Queues {
-		if length, err := r.client.Do(ctx, "QLEN", queue); length != int64(0) {
-			return []job{{queue: queue}}, err
+		reply, err := r.client.Do(ctx, "QSTAT", queue, "FULL")
+		if err != nil && !errors.Is(err, redis.Nil) {
+			return nil, err
+		}
+		stats := fieldsOf(reply)
+		waitsInGroups := stats["waits-for"] == "groups" || stats["waits-for"] == "order"
+		switch length, _ := stats["len"].(int64); {
+		case length == 0:
+		case waitsInGroups && stats["active"] == int64(0) && stats["delayed"] != int64(0):
+			heldUp = append(heldUp, queue)
+		default:
+			return []job{{queue: queue}}, nil
 		}
 	}
 	jobs, err := unfinished(ctx, r.client)
-	return slices.DeleteFunc(jobs, func(j job) bool { return !slices.Contains(r.worker.Queues, j.queue) }), err
+	hasDelayed := map[[2]string]bool{} // by queue and group
+	for _, j := range jobs {
+		if j.delayed && slices.Contains(heldUp, j.queue) {
+			hasDelayed[[2]string{j.queue, j.group}] = true
+		}
+	}
+	return slices.DeleteFunc(jobs, func(j job) bool {
+		isBehind := j.queued && hasDelayed[[2]string{j.queue, j.group}]
+		return isBehind || !slices.Contains(r.worker.Queues, j.queue)
+	}), err
 }
 
 var fetchingClient = regexp.MustCompile(`(?m)^id=(\d+) .* cmd=getjob\b`)
