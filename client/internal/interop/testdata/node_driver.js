@@ -1,6 +1,7 @@
 // The driver for the tasks of the Node.js package. NODE_PATH leads to the package.
 'use strict';
 
+const { setTimeout } = require('node:timers/promises');
 const { App, Bury, Client } = require('disqo');
 
 const [addresses, queue, mode, argument] = process.argv.slice(2);
@@ -26,6 +27,30 @@ const child = app.task('child', ({ n }, { job }) => {
 
 const report = app.task('report', (_, { counts }) => {
   console.log(`report ${counts.total} ${counts.done} ${counts.dead} ${counts.unknown}`);
+}, defaults);
+
+app.task('order', async (_, run) => {
+  const step = (name) => run.step(name, async () => {
+    console.log(`step ${run.job.id} ${run.job.token} ${process.pid} ${Date.now()} ${name} ${run.idempotencyKey(name)}`);
+    await setTimeout(20);
+    return run.job.token;
+  });
+  const charge = await step('charge');
+  await step('ship');
+  await run.sleep('cool-off', 2);
+  await step('review');
+  await step('archive');
+  console.log(`ordered ${run.job.id} ${charge}`);
+}, defaults);
+
+app.task('album', async (_, run) => {
+  const cursor = run.cursor('pages', 0);
+  for (let page = cursor.value; page < 3; page++) {
+    console.log(`page ${run.job.id} ${page}`);
+    await cursor.set(page + 1);
+    await run.sleep(`rest ${page}`, 0.1);
+  }
+  return (await run.batch('children', () => Array.from({ length: 5 }, (_, n) => child.call({ n })))).done;
 }, defaults);
 
 const modes = {

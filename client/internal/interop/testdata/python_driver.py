@@ -3,6 +3,7 @@
 import json
 import os
 import sys
+import time
 from pathlib import Path
 
 sys.dont_write_bytecode = True
@@ -44,6 +45,37 @@ def child(n: int) -> None:
 def report() -> None:
     counts = disqo.current_task().counts
     say("report", counts.total, counts.done, counts.dead, counts.unknown)
+
+
+@app.task(queue=QUEUE)
+def order() -> None:
+    task = disqo.current_task()
+
+    def step(name):
+        def run():
+            say("step", task.job.id, task.job.token, os.getpid(), time.time_ns() // 10**6, name,
+                task.idempotency_key(name))
+            time.sleep(0.02)
+            return task.job.token
+        return task.step(name, run)
+
+    charge = step("charge")
+    step("ship")
+    task.sleep("cool-off", 2)
+    step("review")
+    step("archive")
+    say("ordered", task.job.id, charge)
+
+
+@app.task(queue=QUEUE)
+def album() -> int:
+    task = disqo.current_task()
+    cursor = task.cursor("pages", 0)
+    for page in range(cursor.value, 3):
+        say("page", task.job.id, page)
+        cursor.set(page + 1)
+        task.sleep(f"rest {page}", 0.1)
+    return task.batch("children", lambda: [child.call(n) for n in range(5)]).done
 
 
 if MODE == "work":

@@ -52,6 +52,7 @@ func main() {
 	switch argument := os.Args[len(os.Args)-1]; os.Args[3] {
 	case "work":
 		register(app)
+		registerSteps(app)
 		check(app.Worker().Run(ctx))
 	case "echo":
 		h, err := echo.Enqueue(ctx, app, echoArgs{argument, 1<<53 - 1})
