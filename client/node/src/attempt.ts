@@ -18,6 +18,7 @@ import type { Piggyback } from './piggyback';
 import { Report, Reporter, wordsOf } from './reporter';
 import { RunningJob } from './running-job';
 import type { Follower } from './tasks/batch-follower';
+import type { ReportedSteps } from './tasks/step-host';
 import { now, sharedController } from './time';
 import { timing } from './timing';
 import { Postpone } from './verdicts';
@@ -62,9 +63,12 @@ export class Attempt {
   nextBody?: Buffer | string;
   /** Is called when the broker has taken the handler's Postpone. */
   onPostponed?: () => void;
+  /** It is set when a task first uses its steps. */
+  steps?: ReportedSteps;
+  /** The first one counts. Only `cancel` sets it. */
+  cancellation?: CancelledError;
   readonly lease: Lease;
 
-  private cancellation?: CancelledError; // the first one counts
   private controller?: AbortController; // made when the handler reads its signal, which most never do
   private followUps?: AbortController; // ends their repetitions; a lost lease does not, because any long outage causes one
   private givesUp = false; // on follow-ups
@@ -74,7 +78,7 @@ export class Attempt {
   private inIsolation = true; // suspects wait for this job
   private endIsolation?: () => void; // if it is a suspect itself
 
-  constructor(private readonly worker: WorkerState, readonly delivery: Delivery) {
+  constructor(readonly worker: WorkerState, readonly delivery: Delivery) {
     isolation.enter();
     this.lease = new Lease(worker.client.nodes, delivery, () =>
       this.cancel(new CancelledError('LEASELOST', 'the job was cancelled, or another worker may have it')));
@@ -86,6 +90,11 @@ export class Attempt {
 
   get stuck(): boolean {
     return this.running !== undefined && this.worker.handlers.stuck.has(this.running.call);
+  }
+
+  /** Whether the handler can see that it is cancelled. If it returns then, it has not finished its job. */
+  get interrupted(): boolean {
+    return this.controller?.signal.aborted ?? false;
   }
 
   get signal(): AbortSignal {
@@ -152,8 +161,9 @@ export class Attempt {
     worker.log.warn(`the worker stops without waiting for the handler of ${labelOf(delivery)}${fate}`);
     clearTimeout(this.limitTimer);
     if (!this.earlyReport) {
-      this.record('interrupted', secondsOf(this.running.call));
-      this.earlyReport = this.report({ verb: 'NACK', free: true });
+      const suspension = this.steps?.suspension;
+      this.record(suspension?.ending.outcome ?? 'interrupted', secondsOf(this.running.call));
+      this.earlyReport = this.report(suspension ? worker.judge.suspension(delivery, suspension) : { verb: 'NACK', free: true });
     }
     return this.earlyReport;
   }
@@ -168,6 +178,11 @@ export class Attempt {
 
   isLastTry(): Promise<boolean> {
     return this.worker.judge.isLastTry(this.delivery);
+  }
+
+  /** Works like the lease's `save`, but sends nothing once the run has got its outcome. */
+  async save(body: string): Promise<boolean> {
+    return !this.earlyReport && this.lease.save(body);
   }
 
   add(queue: string, body: Buffer | string, options: FollowUpOptions): Promise<string> {
@@ -191,7 +206,7 @@ export class Attempt {
       if (types.isGeneratorObject(await handler(job))) {
         throw new TypeError('the handler has returned a generator, which a worker does not run');
       }
-      finished = !this.controller?.signal.aborted;
+      finished = !this.interrupted;
       error = finished ? undefined : this.cancellation;
     } catch (thrown) {
       error = thrown ?? new Error(`the handler has thrown ${thrown}`);
@@ -222,7 +237,15 @@ export class Attempt {
   /** Records the outcome of a handler that has not finished its job, and returns the report. */
   private async unfinished(job: WorkerJob, error: unknown, seconds: number): Promise<Report> {
     const { cancellation, delivery, worker } = this;
+    const suspension = this.steps?.suspension;
+    if (suspension) {
+      this.record(suspension.ending.outcome, seconds);
+      return { ...worker.judge.suspension(delivery, suspension), body: this.nextBody };
+    }
     const verdict = await worker.judge.unfinished(delivery, error, cancellation);
+    if (verdict.verb === 'BURY' && this.steps) { // BURY takes no body
+      await this.steps.flush();
+    }
     const report = verdict.verb === 'NACK' ? { ...verdict, body: this.nextBody } : verdict;
     if (!report.free) {
       this.record('failed', seconds);
@@ -233,7 +256,7 @@ export class Attempt {
     return postpones ? { ...report, onAccepted: this.onPostponed } : report;
   }
 
-  /** Fails the job although its handler still runs. */
+  /** Fails the job although its handler still runs. If its steps have ended the delivery before, that stands. */
   private exceed(job: WorkerJob, call: HandlerCall, seconds: number): void {
     const { delivery, worker } = this;
     const error = new CancelledError('TIMELIMIT', `the handler exceeded its time limit of ${seconds} s`);
@@ -241,15 +264,34 @@ export class Attempt {
     if (isLost) {
       delivery.release();
     }
-    const reported = isLost ? Promise.resolve() : worker.judge.failure(delivery, error.message)
-      .then((report) => this.report(worker.onDead?.watch(job, error, report) ?? report));
+    const suspension = this.steps?.suspension;
+    const verdict = async (): Promise<Report> => suspension ? worker.judge.suspension(delivery, suspension) : this.failure(job, error, error.message);
+    const reported = isLost ? Promise.resolve() : verdict().then((report) => this.report(report));
     this.earlyReport = reported.then(() => this.leaveIsolation());
-    this.record(isLost ? 'interrupted' : 'failed', secondsOf(call));
+    this.record(isLost ? 'interrupted' : suspension?.ending.outcome ?? 'failed', secondsOf(call));
     this.limitTimer = setTimeout(() => {
       worker.handlers.markStuck(call);
       worker.onStuck(this);
     }, timing.stuckMs);
     this.cancel(error);
+  }
+
+  private async failure(job: WorkerJob, error: Error, reason: string): Promise<Report> {
+    const report = await this.worker.judge.failure(this.delivery, reason);
+    return this.worker.onDead?.watch(job, error, report) ?? report;
+  }
+
+  /** Adds the unsaved steps to a NACK. Without them, a task that is given back for free could repeat its work for ever, so that becomes a failure. */
+  private withSteps(report: Report): Report {
+    const body = report.verb === 'NACK' ? this.steps?.bodyFor(report.body) : undefined;
+    if (body === undefined) {
+      return report;
+    }
+    const instead = (refusal: string): Promise<Report> => {
+      const error = new Error(`the steps could not be saved: ${refusal}`);
+      return this.failure(new RunningJob(this), error, error.message);
+    };
+    return { ...report, body, instead: report.free ? instead : undefined };
   }
 
   /** Call it once for each run of a handler. */
@@ -267,17 +309,18 @@ export class Attempt {
   }
 
   private report(report: Report): Promise<void> {
-    const send = (): Promise<void> => this.worker.reporter.report(this.delivery, report, this.lease.until);
+    const send = (): Promise<void> => this.worker.reporter.report(this.delivery, this.withSteps(report), this.lease.until);
     return this.lease.stop()?.then(send) ?? send();
   }
 
   /** Reports a job whose handler has ended, if possible with a fetch for that handler. A slow hook would keep the fetched job waiting. */
-  private async reportAndFetch(report: Report): Promise<Handover | undefined> {
+  private async reportAndFetch(verdict: Report): Promise<Handover | undefined> {
     const { delivery, worker } = this;
     const renewal = this.lease.stop();
     if (renewal) {
       await renewal;
     }
+    const report = this.withSteps(verdict);
     const startsAtOnce = worker.done?.quick ?? true;
     const exchange = startsAtOnce ? worker.piggyback.send(delivery.node, wordsOf(delivery, report)) : undefined;
     const reported = worker.reporter.report(delivery, report, this.lease.until, exchange?.reply);

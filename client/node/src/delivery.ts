@@ -55,6 +55,11 @@ export class Delivery {
     return (this.tag & ~1) * 60;
   }
 
+  /** The seconds for which the job lives after KICKJOB, and so after a sleep. */
+  get renewedTtl(): number {
+    return Math.max(1, this.tag) * 60;
+  }
+
   /** Lets go of the connection that holds the job. Only the first call counts. */
   release(): void {
     this.hold?.release();

@@ -11,7 +11,7 @@ export type { Log } from './log';
 export type { Monitor } from './monitor';
 export type { Reply } from './resp';
 export { App } from './tasks/app';
-export type { AppOptions, TaskRun, WorkerTaskRun } from './tasks/app';
+export type { AppOptions, DurableTaskRun, TaskRun, WorkerTaskRun } from './tasks/app';
 export type { FailedTask } from './tasks/batch-failed';
 export { capture } from './tasks/capture';
 export type { Capture, CapturedJob, TaskCapture } from './tasks/capture';
@@ -22,6 +22,8 @@ export type { BatchOptions, EnqueueOptions, PeriodicOptions, TaskOptions } from 
 export type { Transaction } from './tasks/outbox';
 export type { QueueOptions } from './tasks/queue-options';
 export type { TaskState } from './tasks/states';
+export { StepError, Suspended } from './tasks/step-api';
+export type { BatchCalls, BatchStepOptions, Cursor } from './tasks/step-api';
 export type { Call, Task } from './tasks/task';
 export { Bury, Fail, NotReady, Postpone, Retry } from './verdicts';
 export { Worker } from './worker';

@@ -9,6 +9,8 @@ import { hasCode } from './problems';
 import { isRefusedFollowUp } from './producer';
 import { ttlOf } from './queue-settings';
 import type { Report } from './reporter';
+import type { Suspended } from './tasks/step-api';
+import { waitsOf } from './tasks/step-state';
 import { reasonOf, summaryOf } from './text';
 import { now, pause, USUAL_TTL } from './time';
 import { Bury, Fail, NotReady, Postpone, Retry } from './verdicts';
@@ -76,6 +78,18 @@ export class Judge {
       return this.untilRoom(job, error);
     }
     return error instanceof NotReady ? this.untilDeploy(job, error) : this.failure(job, error);
+  }
+
+  /** Returns the report for a task whose steps have ended the delivery. A short TTL is no deadline here. */
+  suspension(job: Delivery, { message, ending }: Suspended): Report {
+    if (!ending.planned) {
+      this.log.warn(`${labelOf(job)} is given back: ${message}`);
+    }
+    if (ending.wakeAt === undefined) {
+      return { verb: 'NACK', free: true };
+    }
+    const delay = Math.min(Math.max(0, Math.ceil((ending.wakeAt - Date.now()) / 1000)), UINT32_MAX - job.renewedTtl);
+    return { verb: 'NACK', free: true, delay, ttl: delay + job.renewedTtl, place: ending.yield ? 'YIELD' : undefined };
   }
 
   async failure(job: Delivery, error: unknown): Promise<Report> {
@@ -159,14 +173,15 @@ export class Judge {
     return this.postponement(job, new Postpone(NO_ROOM_DELAY, { yield: settings !== undefined && !('ordered' in settings) }));
   }
 
-  /** The job waits for as long as it has been due, so its waits double. */
+  /** The job waits for as long as it has been due or awake, so its waits double. */
   private async untilDeploy(job: Delivery, error: NotReady): Promise<Report> {
     const ttl = job.ttl >= USUAL_TTL ? USUAL_TTL : undefined;
     const shown = await this.show(job);
     let waited = UNKNOWN_WAIT;
     if (shown) {
       const deliveredAt = numberOf(shown, 'delivered-at') || Date.now(); // by the broker's clock, if it has noted that
-      waited = deliveredAt / 1e3 - numberOf(shown, 'ctime') / 1e9 - numberOf(shown, 'delay');
+      const dueAt = numberOf(shown, 'ctime') / 1e9 + numberOf(shown, 'delay');
+      waited = deliveredAt / 1e3 - Math.max(dueAt, waitsOf(job.body).until);
     }
     if (waited > DEPLOY_TIME) {
       return { ...await this.failure(job, error), ttl };

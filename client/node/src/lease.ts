@@ -1,8 +1,10 @@
 import type { Delivery } from './delivery';
+import { RefusedError } from './errors';
 import { failover } from './failover';
 import type { Node } from './node';
 import type { Nodes } from './nodes';
 import { classify, hasCode } from './problems';
+import type { Reply } from './resp';
 import { cut } from './text';
 import { ANSWER_MS, FIRST_PAUSE_MS, now } from './time';
 
@@ -25,6 +27,7 @@ export class Lease {
   private dueAt = 0; // of the next renewal, unless a new text brings it forward
   private renewedAt: number; // when the last renewal began
   private renewal?: Promise<void>;
+  private saving?: Promise<unknown>; // the end of the save under way
   private stopped = false;
 
   private progress?: string;
@@ -53,12 +56,19 @@ export class Lease {
     }
   }
 
-  /** Ends the renewals. Await the one that it returns before a report: a WORKING after a NACK would take the job out of its queue. */
-  stop(): Promise<void> | undefined {
+  /** Replaces the job's body, and reports whether the job is still this worker's. Only one call may be under way. */
+  save(body: string): Promise<boolean> {
+    const save = this.sendBody(body).finally(() => { this.saving = undefined; });
+    this.saving = save.catch(() => undefined);
+    return save;
+  }
+
+  /** Ends the renewals and saves. Await those under way before a report: a WORKING after a NACK would take the job out of its queue. */
+  stop(): Promise<unknown> | undefined {
     this.stopped = true;
     clearTimeout(this.timer);
     this.timer = undefined;
-    return this.renewal;
+    return this.saving ? Promise.all([this.renewal, this.saving]) : this.renewal;
   }
 
   private plan(dueAt: number): void {
@@ -128,6 +138,39 @@ export class Lease {
       this.job.node = node;
     }
     return this.lengthMs;
+  }
+
+  /** It tries another node only if the command was never sent, because a late copy would undo later saves. */
+  private async sendBody(body: string): Promise<boolean> {
+    const reply = await failover(this.nodes, { repeat: 'never', first: this.job.node }, (node) => this.sendBodyTo(node, body));
+    const isLost = reply === 0 || hasCode(reply, 'NOJOB');
+    if (isLost) {
+      this.lose();
+    } else if (reply instanceof RefusedError) {
+      throw reply;
+    }
+    return !isLost;
+  }
+
+  /** It returns a refusal, which `failover` might take to the next node if it were thrown. */
+  private async sendBodyTo(node: Node, body: string): Promise<Reply> {
+    if (this.stopped) {
+      return 0;
+    }
+    const askedAt = now();
+    try {
+      const seconds = Number(await node.send('save', this.job.queue, ['WORKING', this.job.name, 'BODY', body]));
+      if (seconds > 0) {
+        this.until = askedAt + SECOND_MS * seconds;
+        this.job.node = node;
+      }
+      return seconds;
+    } catch (error) {
+      if (error instanceof RefusedError) {
+        return error;
+      }
+      throw error;
+    }
   }
 
   private lose(): void {

@@ -10,7 +10,7 @@ const AVOID_MAX_MS = 10_000;
 const STALL_FACTOR = 3; // a node that has stalled a call is avoided for so many times as long
 
 /** Replies come in order, so commands of different purposes use different connections. */
-export type Purpose = 'add' | 'renew' | 'report' | 'other';
+export type Purpose = 'add' | 'renew' | 'save' | 'report' | 'other';
 
 /** One address of the cluster, with its connections and what the client knows about its health. */
 export class Node {
@@ -24,7 +24,7 @@ export class Node {
   /** Whether the present call can go to another node. */
   hasAlternative = false;
 
-  private lanes: Record<Purpose, Connection[]> = { add: [], renew: [], report: [], other: [] };
+  private lanes: Record<Purpose, Connection[]> = { add: [], renew: [], save: [], report: [], other: [] };
   private spares: Connection[] = [];
 
   constructor(readonly address: Address, private readonly dialer: Dialer, private readonly onHello: (hello: Reply[]) => void) {
@@ -85,7 +85,7 @@ export class Node {
   /** Makes later commands use new connections, and so wait for a greeting. */
   disconnect(): void {
     [...Object.values(this.lanes), this.spares].flat().forEach((connection) => connection.retire());
-    this.lanes = { add: [], renew: [], report: [], other: [] };
+    this.lanes = { add: [], renew: [], save: [], report: [], other: [] };
     this.spares = [];
   }
 

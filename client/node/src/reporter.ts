@@ -24,7 +24,13 @@ export interface Report {
   place?: 'GROUP' | 'YIELD';
   ttl?: number;
   body?: Buffer | string;
+  /** Returns the report to send if the broker refuses the body. Without it, the same report goes without the body. */
+  instead?: (refusal: string) => Promise<Report>;
 }
+
+const BLANK: Omit<Report, 'verb'> = {
+  onAccepted: undefined, free: undefined, delay: undefined, place: undefined, ttl: undefined, body: undefined, instead: undefined,
+};
 
 /** Delivers the reports of a worker. */
 export class Reporter {
@@ -101,7 +107,7 @@ export class Reporter {
         this.log.warn(`${labelOf(job)} was cancelled, or another worker may have it by now`);
       }
     } catch (error) {
-      if (this.simplify(job, report, error)) {
+      if (await this.simplify(job, report, error)) {
         return this.send(job, report);
       }
       if (classify(error) !== 'final') {
@@ -113,7 +119,7 @@ export class Reporter {
   }
 
   /** Removes the part of a report that a node may have refused, and reports whether there was one. */
-  private simplify(job: Delivery, report: Report, error: unknown): boolean {
+  private async simplify(job: Delivery, report: Report, error: unknown): Promise<boolean> {
     const problem = classify(error);
     if ((problem !== 'final' && problem !== 'full') || hasCode(error, 'CLOSED')) {
       return false;
@@ -128,6 +134,8 @@ export class Reporter {
     } else if (report.place === 'GROUP' && refusal.includes('leave out GROUP')) {
       this.log.error(`${labelOf(job)} is postponed without its group: ${refusal}`);
       report.place = undefined;
+    } else if (report.instead) {
+      Object.assign(report, BLANK, await report.instead(refusal));
     } else if (report.body !== undefined) {
       this.log.error(`${labelOf(job)} is given back without its new body: ${refusal}`);
       report.body = undefined;

@@ -17,7 +17,8 @@ test('the examples of TASKS.md run', async (t) => {
   const end = 'await client.wait(await client.find(\'default\', `${batch.id}:then`) ?? batch.id);\nawait worker.stop();';
   const { stdout } = await runScript('module', `${program.replace('127.0.0.1:7711', broker.address)}\n${end}`);
   for (const text of ['receipt for order 7', 'cancelled: true', 'report.pdf', 'total: 50, done: 49, dead: 1', 'receipt for order 8',
-    "state: 'done', file: 'report.pdf'", 'removed schedules: []', 'not resized: 13 the file is corrupt']) {
+    "state: 'done', file: 'report.pdf'", 'removed schedules: []', 'not resized: 13 the file is corrupt',
+    'review of 7 ch_7', 'indexing page 2', '3 of 3 images are ready']) {
     assert.ok(stdout.includes(text), `${text} is missing in ${stdout}`);
   }
 });

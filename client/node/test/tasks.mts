@@ -1,5 +1,5 @@
 // The compiler checks the arguments and results of tasks.
-import { App, Capture, capture, Client, EnqueueOptions, FailedTask, TaskState } from 'disqo';
+import { App, Capture, capture, Client, Counts, DurableTaskRun, EnqueueOptions, FailedTask, TaskRun, TaskState, WorkerTaskRun } from 'disqo';
 
 interface Receipt {
   order: number;
@@ -31,6 +31,28 @@ export const urgent = app.batch([], report.call({}), { priority: 0 });
 export const standIn: Capture = { enqueued: () => [], run: async () => undefined, restore: () => undefined };
 declare const options: EnqueueOptions;
 export const scheduling = app.declare<Receipt>('older', options).schedule('older', '@daily', { order: 7 }, options);
+
+export const durable = app.task('durable', async (_: object, { step, sleep, sleepUntil, cursor, batch, idempotencyKey }) => {
+  const charge: { id: bigint; key: string } = await step('charge', async () => ({ id: 7n, key: idempotencyKey('charge') }));
+  // @ts-expect-error This step has no result.
+  const nothing: string = await step('log', () => console.log(charge));
+  await sleep('cool-off', 60);
+  // @ts-expect-error It takes a Date.
+  await sleepUntil('morning', 60);
+  const page = cursor('page', 0);
+  await page.set(page.value + 1);
+  // @ts-expect-error The cursor is a number.
+  await page.set(nothing);
+  // @ts-expect-error The key of a batch step is that of the step.
+  await batch('keyed', [], { unique: 'key' });
+  const counts: Counts = await batch('send', async () => [send.call({ order: 7 })], { queue: 'batches', priority: 0, cleanUp: true });
+  return counts;
+});
+
+// A function or a stand-in that knows only the older runs stays valid.
+export const plain = app.task('plain', (_: object, run: TaskRun) => run.headers);
+declare const members: Pick<DurableTaskRun, 'job' | 'signal' | 'headers' | 'progress' | 'failedTasks'>;
+export const workerRun: WorkerTaskRun = members;
 
 export async function use(): Promise<string> {
   // @ts-expect-error The order is a number.

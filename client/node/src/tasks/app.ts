@@ -1,3 +1,4 @@
+import type { Attempt } from '../attempt';
 import { callable, checkOptions, flag, must, timerSpan, word } from '../checks';
 import { Client } from '../client';
 import type { Job, WorkerJob } from '../job';
@@ -16,6 +17,12 @@ import { Counts, firstMissing, Middleware, readBody, taskOf, through, writeBody 
 import { BatchOptions, checkedLater, override, TaskOptions } from './options';
 import { tableName } from './outbox';
 import type { QueueOptions } from './queue-options';
+import type { StepMembers } from './step-api';
+import type { BatchJob } from './step-batch';
+import { StepCalls } from './step-calls';
+import type { StepHost } from './step-host';
+import { WorkerHost } from './step-worker';
+import { idempotencyKey } from './steps';
 import { Call, Task } from './task';
 
 export interface AppOptions {
@@ -44,11 +51,14 @@ export interface WorkerTaskRun extends TaskRun {
   failedTasks(): Promise<FailedTask[]>;
 }
 
+/** A run with steps, which is what the function of a task gets. It is apart from WorkerTaskRun for the same reason as WorkerJob. */
+export interface DurableTaskRun extends WorkerTaskRun, StepMembers {}
+
 interface Registered {
   readonly timeLimit?: number;
   readonly required: readonly string[];
   readonly parse?: (args: Record<string, unknown>) => unknown;
-  run(args: unknown, run: WorkerTaskRun): unknown;
+  run(args: unknown, run: DurableTaskRun): unknown;
 }
 
 const BATCH_MAX = 10_000;
@@ -85,7 +95,7 @@ export class App {
 
   /** Registers a function as a task. If it throws, the task is retried. Keep its name when the code moves, because waiting jobs have it. */
   task<Args extends object, Result>(
-    name: string, run: (args: Args, run: WorkerTaskRun) => Result, options: TaskOptions<Args> = {},
+    name: string, run: (args: Args, run: DurableTaskRun) => Result, options: TaskOptions<Args> = {},
   ): Task<Args, Awaited<Result>> {
     callable(run, 'the function of a task');
     const { timeLimit, parse, ...defaults } = options;
@@ -144,25 +154,31 @@ export class App {
 
   /** Runs up to 10,000 tasks, and then one more, which gets their counts. The tasks themselves cannot have keys. */
   async batch(calls: readonly Call[], then: Call, options: BatchOptions = {}): Promise<BatchHandle> {
+    aCall(then, 'the final task of a batch');
+    const job = await this.batchJob(calls, then, then.target.queue, options);
+    return this.batchHandle(await this.backend.jobs.add(job.queue, job.body, job.options));
+  }
+
+  /** @internal Passes the calls through the middleware, and returns the job of their batch. `queue` is its default. */
+  async batchJob(calls: readonly Call[], then: Call | undefined, queue: string, options: BatchOptions): Promise<BatchJob> {
     must('an array', Array.isArray)(calls, 'the tasks of a batch');
     if (calls.length > BATCH_MAX) {
       throw new RangeError(`a batch takes at most ${BATCH_MAX} tasks, not ${calls.length}: let each task handle several items`);
     }
     calls.forEach((call) => aCall(call, 'each task of a batch'));
-    aCall(then, 'the final task of a batch');
     checkOptions(options, { ...BATCH_CHECKS, cleanUp: flag });
     const { cleanUp, ...ofJob } = options;
-    const target = override({ queue: then.target.queue, options: BATCH_OPTIONS }, ofJob);
+    const target = override({ queue, options: BATCH_OPTIONS }, ofJob);
     const parts: Part[] = [];
     for (const [number, call] of calls.entries()) {
       appendPart(parts, await this.send(call, (body) => partOf(call.target, number, body, options.priority)));
     }
-    const last = await this.send(then, (body) => partOf(then.target, 0, body, options.priority));
+    const last = then && await this.send(then, (body) => partOf(then.target, 0, body, options.priority));
     const state = { total: calls.length, done: 0, dead: 0, unknown: 0, changed: 0, then: last, parts, waiting: [], failed: [], cleanUp };
     const keep = Math.max(KEEP_TIME, await this.backend.queueKeep(target.queue) ?? 0);
     const delay = options.at ? Math.max(0, (options.at.getTime() - Date.now()) / 1000) : options.delay ?? 0;
-    const jobOptions = { ...target.options, keep, ttl: delay + BATCH_TTL, priority: priorityOf(target, [...parts, last]) };
-    return this.batchHandle(await this.backend.jobs.add(target.queue, writeState(state), jobOptions));
+    const jobOptions = { ...target.options, keep, ttl: delay + BATCH_TTL, priority: priorityOf(target, last ? [...parts, last] : parts) };
+    return { queue: target.queue, body: writeState(state), options: jobOptions, parts };
   }
 
   /** Returns the handle for the ID of a batch, without asking the broker. */
@@ -189,8 +205,8 @@ export class App {
     return through(this.enqueuing, message, () => deliver(writeBody(message)));
   }
 
-  /** @internal The handler of all jobs. */
-  async run(job: WorkerJob): Promise<void> {
+  /** @internal The handler of all jobs. A job that is not from a worker needs a host for its steps. */
+  async run(job: WorkerJob, host?: StepHost): Promise<void> {
     const { message, counts, failed } = this.read(job);
     if (message.task === BATCH_TASK) {
       return receiveBatch(this.client, job, readState(message.args));
@@ -212,7 +228,8 @@ export class App {
     if (task.timeLimit !== undefined) {
       job.limitTime(task.timeLimit);
     }
-    const run: WorkerTaskRun = {
+    const steps = new StepCalls(this, job, this.client.log, () => host ?? new WorkerHost(RunningJob.attemptOf(job) as Attempt));
+    const run: DurableTaskRun = {
       job,
       get signal() {
         return job.signal; // reading it tells the worker that the task can see a cancellation
@@ -221,8 +238,18 @@ export class App {
       counts,
       progress: (text) => job.progress(text),
       failedTasks: () => this.backend.failedTasks(failed),
+      step: (name, work) => steps.step(name, work),
+      idempotencyKey: (name) => idempotencyKey(job.id, name),
+      sleep: (name, seconds) => steps.sleep(name, seconds),
+      sleepUntil: (name, time) => steps.sleepUntil(name, time),
+      cursor: (name, start) => steps.cursor(name, start),
+      batch: (name, calls, options) => steps.batch(name, calls, options),
     };
-    this.setResult(job, await through(this.running, message, () => task.run(args, run)));
+    try {
+      this.setResult(job, await through(this.running, message, () => steps.during(() => task.run(args, run))));
+    } catch (error) {
+      throw steps.suspension ?? error; // the task or a middleware may have replaced it
+    }
   }
 
   /** Reads the body, and tells the worker the task's name. */

@@ -57,8 +57,12 @@ export class Adder {
     return errors;
   }
 
+  /** It does nothing for a batch without one. */
   async addFinalTask(): Promise<void> {
     const { then, failed } = this.state;
+    if (!then) {
+      return;
+    }
     const options = { ...optionsOf(then), uniqueFor: FINAL_KEY_TIME };
     const body = withCounts(then.bodies[0], this.state, failed);
     await this.pipelines.call(this.command(then.queue, body, 'then', options, await this.settings.of(then.queue)), LIMIT_MS);

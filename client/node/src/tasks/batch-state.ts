@@ -35,10 +35,10 @@ export interface Part {
   bodies: string[];
 }
 
-/** Its field `then` is no function, so promises do not take it for one of them. */
+/** Its field `then` is no function, so promises do not take it for one of them. The batch of a step has none. */
 export interface State extends Counts {
   changed: number;
-  then: Part;
+  then?: Part;
   parts: Part[];
   waiting: string[];
   failed: string[];
@@ -111,13 +111,17 @@ function isPart(value: unknown): value is Part {
   return isObject(value) && typeof value.queue === 'string' && isTexts(value.bodies) && Number.isInteger(value.first);
 }
 
+function isFinalPart(value: unknown): value is Part | undefined {
+  return value === undefined || (isPart(value) && value.bodies.length === 1);
+}
+
 /** Throws NotReady for a state in which tasks are missing, because its counts would be wrong. */
 export function readState(args: Record<string, unknown>): State {
   const counts = countsOf(args);
-  const { then } = args;
+  const then = args.then ?? undefined;
   const parts = args.parts ?? [];
   const waiting = args.waiting ?? [];
-  if (counts && isPart(then) && then.bodies.length === 1 && Array.isArray(parts) && parts.every(isPart) && isTexts(waiting)) {
+  if (counts && isFinalPart(then) && Array.isArray(parts) && parts.every(isPart) && isTexts(waiting)) {
     const failed = isTexts(args.failed) ? args.failed : [];
     const error = typeof args.error === 'string' && args.error !== '' ? args.error : undefined;
     const state = { ...counts, changed: Number(args.changed ?? 0), then, parts, waiting, failed, error, cleanUp: args.clean_up === true };

@@ -1,3 +1,4 @@
+import { span } from '../checks';
 import type { App } from './app';
 import { Entry, MemoryBackend } from './memory-backend';
 import { readBody, taskOf } from './message';
@@ -17,6 +18,10 @@ export interface Capture {
 export interface TaskCapture extends Capture {
   /** Returns a task's unfinished jobs, the oldest first. */
   jobs<Args extends object>(task: Task<Args, unknown>): CapturedJob<Args>[];
+  /** Works like `run`, but lets only so many seconds pass. Tasks that are due later, or sleep for longer, stay as they are. */
+  runFor(seconds: number): Promise<void>;
+  /** Queues a dead task again with its saved steps, as the dashboard does. It reports whether the task with this ID was dead. */
+  retry(id: string): boolean;
 }
 
 /** A task as it was enqueued. Options that were not set are left out. */
@@ -34,7 +39,7 @@ export interface CapturedJob<Args> {
 /** Keeps the tasks of an app in memory, so that a unit test needs no broker. */
 export function capture(app: App): TaskCapture {
   const earlier = app.backend;
-  const memory = new MemoryBackend((job) => app.run(job), app.declarations);
+  const memory = new MemoryBackend((job, host) => app.run(job, host), app.declarations);
   const jobs = <Args extends object>(task: Task<Args, unknown>): CapturedJob<Args>[] =>
     memory.tasks().filter((entry) => taskOf(entry.body) === task.name).map((entry) => describe<Args>(entry));
   app.backend = memory;
@@ -42,6 +47,11 @@ export function capture(app: App): TaskCapture {
     jobs,
     enqueued: (task) => jobs(task).map((job) => job.args),
     run: () => memory.run(),
+    async runFor(seconds) {
+      span(seconds, 'the time of runFor');
+      await memory.runFor(seconds);
+    },
+    retry: (id) => memory.retry(id),
     restore() {
       app.backend = earlier;
     },

@@ -13,6 +13,8 @@ import { toJson } from './json';
 import { Counts, readBody, taskOf, withCounts } from './message';
 import type { Target } from './options';
 import type { TaskState } from './states';
+import { Ending, Suspended } from './step-api';
+import type { ReportedSteps, StepHost } from './step-host';
 
 const RUNS_MAX = 25_000;
 const GONE: Outcome = { status: 'gone', result: null, reason: null };
@@ -25,6 +27,7 @@ export interface Entry {
   readonly delay: number; // with which it was added
   body: Buffer;
   tries: number; // that have ended with a Retry
+  kicks: number;
   due: number; // seconds on the clock of the backend
   key?: string;
   number?: number; // in its batch
@@ -33,7 +36,15 @@ export interface Entry {
   running?: boolean;
   delivered?: boolean;
   outcome?: Outcome;
-  batch?: { tasks: Entry[]; last: Part };
+  ending?: Ending; // of its last delivery, if its steps have ended that
+  batch?: { tasks: Entry[]; last?: Part };
+}
+
+/** What a task leaves behind in one delivery. */
+interface Traces {
+  result: Buffer | null;
+  nextBody?: Buffer;
+  steps?: ReportedSteps;
 }
 
 export class MemoryBackend implements Backend {
@@ -50,7 +61,7 @@ export class MemoryBackend implements Backend {
     schedule: async () => undefined,
   };
 
-  constructor(private readonly handle: (job: WorkerJob) => Promise<void>, private readonly declarations: Declarations) {}
+  constructor(private readonly handle: (job: WorkerJob, host: StepHost) => Promise<void>, private readonly declarations: Declarations) {}
 
   inserted({ queue, options }: Target, body: string): void {
     this.add(queue, Buffer.from(body), options);
@@ -73,10 +84,10 @@ export class MemoryBackend implements Backend {
     if (entry.running || entry.batch?.tasks.some((task) => task.delivered)) {
       return 'running';
     }
-    if (entry.due <= this.now) {
+    if (entry.due <= this.now && !this.waitsForBatch(entry)) {
       return 'queued';
     }
-    return entry.delivered ? 'retrying' : 'delayed';
+    return entry.delivered && !entry.ending ? 'retrying' : 'delayed';
   }
 
   batchState(id: string): Promise<TaskState> {
@@ -103,11 +114,31 @@ export class MemoryBackend implements Backend {
     return this.unfinished().filter((entry) => !entry.batch);
   }
 
-  /** Runs tasks until none is left, or until `enough`. */
-  async run(enough = (): boolean => false): Promise<void> {
+  /** Runs the tasks that are due within so many seconds, and moves the clock to the end of that time. */
+  async runFor(seconds: number): Promise<void> {
+    const end = this.now + seconds;
+    await this.run(undefined, end);
+    this.now = Math.max(this.now, end);
+  }
+
+  /** Works like KICKJOB. */
+  retry(id: string): boolean {
+    const entry = this.entries.get(id);
+    if (entry?.outcome?.status !== 'dead') {
+      return false;
+    }
+    entry.outcome = undefined;
+    entry.due = this.now;
+    entry.tries = 0;
+    entry.kicks++;
+    return true;
+  }
+
+  /** Runs tasks until none is left that is due by `end`, or until `enough`. */
+  async run(enough = (): boolean => false, end = Infinity): Promise<void> {
     for (let runs = 0; runs < RUNS_MAX; runs++) {
       this.finishBatches();
-      const waiting = this.tasks().filter((entry) => !entry.running);
+      const waiting = this.tasks().filter((entry) => !entry.running && entry.due <= end && !this.waitsForBatch(entry));
       if (waiting.length === 0 || enough()) {
         return;
       }
@@ -118,6 +149,12 @@ export class MemoryBackend implements Backend {
 
   private unfinished(): Entry[] {
     return [...this.entries.values()].filter((entry) => !entry.outcome);
+  }
+
+  /** Such a task is not delivered to look at its batch, so that a batch that takes weeks does not use up the runs. */
+  private waitsForBatch({ ending }: Entry): boolean {
+    const batch = ending?.batch === undefined ? undefined : this.entries.get(ending.batch);
+    return batch !== undefined && !batch.outcome;
   }
 
   private withKey(queue: string, key: string | undefined): Entry | undefined {
@@ -137,7 +174,7 @@ export class MemoryBackend implements Backend {
     const delay = Math.max(0, options.at ? (options.at.getTime() - Date.now()) / 1000 : options.delay ?? 0);
     const id = `captured-${this.entries.size + 1}`;
     const due = this.now + delay;
-    const entry: Entry = { id, queue, body, options, delay, due, tries: 0, key: options.unique, cancelling: new AbortController() };
+    const entry: Entry = { id, queue, body, options, delay, due, tries: 0, kicks: 0, key: options.unique, cancelling: new AbortController() };
     this.entries.set(id, entry);
     const { message } = readBody(body);
     if (message.task === BATCH_TASK) {
@@ -179,7 +216,9 @@ export class MemoryBackend implements Backend {
       if (entry.batch?.tasks.every((task) => task.outcome)) {
         const { last, tasks } = entry.batch;
         const failed = tasks.filter((task) => task.outcome?.status === 'dead').slice(0, FAILED_MAX).map((task) => task.id);
-        this.add(last.queue, Buffer.from(withCounts(last.bodies[0], count(tasks), failed)), optionsOf(last));
+        if (last) {
+          this.add(last.queue, Buffer.from(withCounts(last.bodies[0], count(tasks), failed)), optionsOf(last));
+        }
         entry.outcome = { status: 'done', result: Buffer.from(toJson(count(tasks))), reason: null };
       }
     }
@@ -187,14 +226,20 @@ export class MemoryBackend implements Backend {
 
   private async deliver(entry: Entry): Promise<void> {
     this.now = Math.max(this.now, entry.due);
-    const done: Outcome = { status: 'done', result: null, reason: null };
+    const traces: Traces = { result: null };
     entry.running = true;
     entry.delivered = true;
+    entry.ending = undefined;
     try {
-      await this.handle(this.jobOf(entry, done));
-      entry.outcome ??= done;
+      await this.handle(this.jobOf(entry, traces), this.hostOf(entry, traces));
+      entry.outcome ??= { status: 'done', result: traces.result, reason: null };
     } catch (error) {
-      if (error instanceof Postpone) {
+      entry.body = Buffer.from(traces.steps?.bodyFor(traces.nextBody) ?? traces.nextBody ?? entry.body);
+      if (error instanceof Suspended && error === traces.steps?.suspension) {
+        const { batch, wakeAt = 0 } = error.ending;
+        entry.ending = error.ending;
+        entry.due = this.now + (batch === undefined ? Math.max(0, Math.ceil((wakeAt - this.unixMs()) / 1000)) : 0);
+      } else if (error instanceof Postpone) {
         entry.due = this.now + error.seconds;
       } else if (error instanceof Retry && !isLastTry(entry)) {
         entry.due = this.now + error.seconds;
@@ -209,24 +254,53 @@ export class MemoryBackend implements Backend {
     }
   }
 
-  private jobOf(entry: Entry, done: Outcome): WorkerJob {
+  /** The system's time, plus that which the backend has skipped. */
+  private unixMs(): number {
+    return Date.now() + Math.round(1000 * this.now);
+  }
+
+  private hostOf(entry: Entry, traces: Traces): StepHost {
+    const { signal } = entry.cancelling;
+    return {
+      retries: entry.options.retry !== 0,
+      get cancellation() {
+        return signal.aborted ? 'the job was cancelled' : undefined;
+      },
+      get interrupted() {
+        return signal.aborted;
+      },
+      stopping: false,
+      now: () => this.unixMs(),
+      attach(steps) {
+        traces.steps = steps;
+      },
+      async save(body) {
+        entry.body = Buffer.from(body);
+        return { status: 'saved' };
+      },
+      orderedGroup: async () => undefined,
+      outcomeOf: async (id) => this.entries.has(id) ? this.entries.get(id)?.outcome : GONE,
+    };
+  }
+
+  private jobOf(entry: Entry, traces: Traces): WorkerJob {
     return {
       id: entry.id,
       queue: entry.queue,
       body: entry.body,
       task: taskOf(entry.body),
       tries: entry.tries,
-      kicks: 0,
+      kicks: entry.kicks,
       token: 1n,
       signal: entry.cancelling.signal,
       progress(text) {
         entry.progress = text;
       },
       setResult(result) {
-        done.result = Buffer.from(result);
+        traces.result = Buffer.from(result);
       },
       setBody(body) {
-        entry.body = Buffer.from(body);
+        traces.nextBody = Buffer.from(body);
       },
       limitTime: () => undefined,
       isLastTry: async () => isLastTry(entry),
