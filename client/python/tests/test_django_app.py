@@ -39,6 +39,28 @@ def test_worker(site: Site, broker: Broker, debug: bool) -> None:
         assert worker.output().count("said once") == 1
 
 
+def test_steps_with_sync_to_async(site: Site) -> None:
+    add_app(site, """
+import disqo, random
+from asgiref.sync import sync_to_async
+from disqo.django import app
+drawn = []
+
+def draw() -> tuple:
+    drawn.append((random.random(),))
+    return drawn[0]
+
+@app.task
+async def nap() -> bool:
+    task = disqo.current_task()
+    value = await task.step_async("draw", sync_to_async(draw))
+    await sync_to_async(task.sleep)("nap", 0.1)
+    return drawn == [value]
+""")
+    with site.start(*WORKER) as worker:
+        assert worker.result(worker.add("nap", "MAXTRIES", 1)) is True
+
+
 def test_python_m_disqo_sets_up_django(site: Site, broker: Broker) -> None:
     with site.start("-m", "disqo", "disqo.django:app") as worker:
         assert worker.result(broker.run(*IDENTIFY).decode())[1] == "ContentType"

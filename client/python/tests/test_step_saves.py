@@ -30,8 +30,12 @@ def two_steps(app: disqo.App, ran: List[str], **options: Any) -> Any:
     return both
 
 
-@pytest.mark.parametrize("error", ["ERR syntax error", "OLDNODE upgrade", "TRYAGAIN later", "NOREPL too few"])
-def test_a_refused_save_travels_with_a_nack(broker: Broker, app: disqo.App, wire: Wire, error: str) -> None:
+@pytest.mark.parametrize("error, warnings", [
+    ("ERR wrong number of arguments for 'working' command", 0), ("OLDNODE upgrade", 0), ("TRYAGAIN later", 2),
+    ("ERR the leader has failed", 2),
+])
+def test_a_refused_save_travels_with_a_nack(
+        app: disqo.App, wire: Wire, caplog: pytest.LogCaptureFixture, error: str, warnings: int) -> None:
     ran: List[str] = []
     refused: List[Any] = []
     wire.refuse(lambda command: (refused.append(command) or error) if is_save(command) else None)
@@ -39,6 +43,7 @@ def test_a_refused_save_travels_with_a_nack(broker: Broker, app: disqo.App, wire
     with serving(app):
         assert both.enqueue().result(30) == 0
     assert ran == ["a", "b"] and len(refused) == 2 and sent(wire, "NACK") == [["FREE", "BODY"]] * 2
+    assert [record.levelname for record in caplog.records] == ["WARNING"] * warnings
 
 
 @pytest.mark.usefixtures("quick_stop")

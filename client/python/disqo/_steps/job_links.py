@@ -83,7 +83,8 @@ class WorkerLink(JobLink):
                 self._has_warned = True
                 self._warn("goes on without saving its steps, so a crash would repeat them", reply)
             return Saved.NO_MEMORY
-        if not too_old(reply):  # during an upgrade, that happens at each step
+        is_old = too_old(reply) or "wrong number of arguments" in str(reply)
+        if not is_old:  # or an upgrade would log a line at each step
             self._warn("has got no confirmation that its steps are saved", reply)
         return Saved.UNCONFIRMED
 

@@ -284,6 +284,26 @@ def test_a_failing_receiver_does_not_repeat_a_task():
     assert len(tasks.seen) == 1
 
 
+def test_steps():
+    """A failure rewrites the body, and the last one buries the job."""
+    heard = record_signals()
+    with working():
+        result = finished(tasks.durable.using(backend="patient").enqueue(2))
+        assert result.status == "FAILED" and len(result.errors) == 2
+        assert json.loads(client.show(result.id)["body"])["steps"]["runs"] == {"cursor": 2}
+        client.execute("KICKJOB", result.id)
+        assert finished(result).return_value == 1
+    assert tasks.seen == ["first"]
+    assert [status for name, status, *_ in heard if name == "task_finished"] == ["FAILED", "SUCCESSFUL"]
+
+
+def test_steps_in_capture():
+    with disqo.testing.capture(app) as captured:
+        tasks.durable.enqueue(0)
+        captured.run()
+    assert tasks.seen == ["first"]
+
+
 def test_middleware_and_capture():
     @app.on_enqueue
     def inject(message):
