@@ -21,7 +21,7 @@ const recipesPage = "docs/develop/recipes.md"
 type recipe struct {
 	title  string
 	demo   string // the last line that demo.py prints
-	worker string // the only line that the worker prints
+	worker string // the only lines that the worker prints
 	waits  bool   // demo.py needs a running worker
 }
 
@@ -118,20 +118,21 @@ func (n newcomer) tryPayment() {
 	require.Equal(t, "order-1|4900\n", n.run("psql shop -Atc 'SELECT * FROM charges'"))
 }
 
-// tryOthers tries the other six recipes.
+// tryOthers tries the other seven recipes.
 func (n newcomer) tryOthers() {
 	t := n.t
 	n.try(recipe{title: "Debounce", worker: "indexed version 3 of page 7"})
 	n.try(recipe{title: "Move or cancel a reminder", demo: "cancelled: True", worker: "reminder for user 7"})
 	n.try(recipe{title: "Wait for a batch", waits: true,
 		demo: "Counts(total=50, done=49, dead=1, unknown=0)", worker: "user 7: 49 of 50 images are ready"})
+	n.try(recipe{title: "Charge, wait and follow up", worker: "charged order 7\nasked for a review of order 7, paid with ch_1"})
 	require.Regexp(t, `(?m)^\d+%$`, n.try(recipe{title: "Show progress", waits: true, demo: "saved as report.pdf"}))
 
 	n.write("test_shop.py", sectionBlocks(t, "Test", "python")[0])
 	require.Contains(t, n.run("unshare --net "+sectionBlocks(t, "Test", "console")[0]), "1 passed", "without a network")
 
 	n.try(recipe{title: "Trace", worker: "[request-42] shipped order 7"})
-	require.Equal(t, 9, strings.Count(pageText(t, recipesPage), "\n## "), "the set-up, seven recipes, and failures")
+	require.Equal(t, 10, strings.Count(pageText(t, recipesPage), "\n## "), "the set-up, eight recipes, and failures")
 }
 
 // tryDeclarations checks that the application's own user may apply and remove what it declares.
@@ -173,14 +174,17 @@ func (n newcomer) try(r recipe) string {
 // nothingLeft succeeds if no job is queued, delayed or running.
 const nothingLeft = "[[ $(admin JSCAN 0 BUSYLOOP STATE queued STATE active STATE delayed) == 0 ]]"
 
-// finish stops the worker when all jobs have ended. It must have printed only this line, which the page must quote. A job
-// may run twice if the machine stalls, so the line may be repeated.
-func (n newcomer) finish(line string) {
+// finish stops the worker when all jobs have ended. It must have printed only these lines, which the page must quote. A job
+// may run twice if the machine stalls, so a line may be repeated.
+func (n newcomer) finish(output string) {
 	t := n.t
 	n.until("[[ $(psql shop -Atc 'SELECT count(*) FROM disqo_outbox') == 0 ]]")
 	n.until(nothingLeft)
 	n.stop("worker")
 	printed := strings.Split(strings.TrimSpace(n.read("worker.out")), "\n")
-	require.Equal(t, []string{line}, slices.Compact(printed))
-	require.Contains(t, pageText(t, recipesPage), line)
+	lines := strings.Split(output, "\n")
+	require.Equal(t, lines, slices.Compact(printed))
+	for _, line := range lines {
+		require.Contains(t, pageText(t, recipesPage), line)
+	}
 }
