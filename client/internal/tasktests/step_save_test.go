@@ -189,10 +189,10 @@ func TestStepThatReturnsAfterTheTimeLimit(t *testing.T) {
 func TestReportWaitsForASave(t *testing.T) {
 	s := newShop(t)
 	var sent trail
-	var overdue <-chan struct{}
+	var handling context.Context
 	s.script(redis.UniversalOptions{}, func(written string) string {
 		if hasBody(written, "WORKING") {
-			<-overdue
+			assert.Error(t, outlastLimit(handling)) // the task's own goroutine writes the save
 			s.do("PING") // gives a report that does not wait the time to come first
 			sent.add("save")
 		} else if strings.Contains(written, "\r\nNACK\r\n") {
@@ -201,11 +201,8 @@ func TestReportWaitsForASave(t *testing.T) {
 		return passOn
 	})
 	s.register(func(ctx context.Context) error {
-		overdue = ctx.Done()
-		return task.Do(ctx, "a", func(ctx context.Context) error {
-			task.Current(ctx).LimitTime(500 * time.Millisecond)
-			return nil
-		})
+		handling = ctx
+		return second(task.Step(ctx, "a", give[any](nil)))
 	})
 	h := s.enqueue(flow, 1, task.Backoff(time.Hour, time.Hour))
 	require.ErrorIs(t, s.work().next(), client.ErrTimeLimit)
