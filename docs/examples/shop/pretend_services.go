@@ -26,7 +26,7 @@ func charge(ctx context.Context, key string, o Order) (payment string, err error
 	case rand.N(8) == 0:
 		return "", errors.New("HTTP 429: too many requests")
 	}
-	return "paid-" + key, spend(ctx, 200*time.Millisecond)
+	return fmt.Sprintf("paid-order-%d-%.8s", o.ID, key), spend(ctx, 200*time.Millisecond)
 }
 
 // sendMail is the mail server. Some addresses never work.
@@ -37,6 +37,11 @@ func sendMail(ctx context.Context, to string) error {
 	case strings.Contains(to, "13@"):
 		return fmt.Errorf("SMTP 550: there is no user %s", to)
 	}
+	return spend(ctx, 100*time.Millisecond)
+}
+
+// askForReview is a review site, which invites a customer once for each key.
+func askForReview(ctx context.Context, _ string, _ Order) error {
 	return spend(ctx, 100*time.Millisecond)
 }
 

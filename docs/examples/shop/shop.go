@@ -36,7 +36,7 @@ type (
 
 // A task has a name, a type of arguments and default options. Without Backoff, it waits 1, 2, 4 and so on seconds between its tries.
 var (
-	ChargeCard = task.New[Order]("charge_card", task.Queue("payments"), task.MaxTries(10), task.Backoff(2*time.Second, 20*time.Second),
+	FulfilOrder = task.New[Order]("fulfil_order", task.Queue("payments"), task.MaxTries(10), task.Backoff(2*time.Second, 20*time.Second),
 		task.TimeLimit(30*time.Second), task.Keep(10*time.Minute))
 	SendReceipt    = task.New[Order]("send_receipt", task.Queue("mail"), task.MaxTries(3))
 	SendReminder   = task.New[Cart]("send_reminder", task.Queue("reminders"), task.MaxTries(3))
@@ -52,7 +52,7 @@ type Shop struct{ app *task.App }
 // NewShop connects each task with the function that runs it.
 func NewShop(c *client.Client) *Shop {
 	s := &Shop{app: &task.App{Client: c}}
-	ChargeCard.Register(s.app, s.chargeCard)
+	FulfilOrder.Register(s.app, s.fulfilOrder)
 	SendReceipt.Register(s.app, func(ctx context.Context, o Order) error { return sendMail(ctx, o.Email) })
 	SendReminder.Register(s.app, func(ctx context.Context, c Cart) error { return sendMail(ctx, c.Email) })
 	Reindex.Register(s.app, updateIndex)
@@ -79,9 +79,9 @@ func (s *Shop) AddToCart(ctx context.Context, c Cart) error {
 	return err
 }
 
-// Checkout starts the payment and cancels the reminder. Because of Unique, a double click enqueues only one payment.
+// Checkout starts the order and cancels the reminder. Because of Unique, a double click enqueues it only once.
 func (s *Shop) Checkout(ctx context.Context, o Order) error {
-	if _, err := ChargeCard.Enqueue(ctx, s.app, o, task.Unique(fmt.Sprint("order:", o.ID), 10*time.Minute)); err != nil {
+	if _, err := FulfilOrder.Enqueue(ctx, s.app, o, task.Unique(fmt.Sprint("order:", o.ID), 10*time.Minute)); err != nil {
 		return err
 	}
 	_, err := SendReminder.Cancel(ctx, s.app, "cart:"+o.Email)
@@ -111,17 +111,35 @@ func (s *Shop) RequestReport(ctx context.Context, r Report) error {
 	return err
 }
 
-// chargeCard can run twice, like any task. So it gives the gateway an idempotency key, and enqueues the receipt with Unique.
-func (s *Shop) chargeCard(ctx context.Context, o Order) error {
-	key := fmt.Sprint("order:", o.ID)
-	payment, err := charge(ctx, key, o)
+// coolOff is the time between a payment and the request for a review. A real shop would wait for days.
+const coolOff = 20 * time.Second
+
+// fulfilOrder runs from its start after a failure and after its sleep, but skips the steps that have finished. A step can still run twice
+// after a crash, so each one passes on an idempotency key.
+func (s *Shop) fulfilOrder(ctx context.Context, o Order) error {
+	payment, err := task.Step(ctx, "charge", func(ctx context.Context) (string, error) {
+		return charge(ctx, task.IdempotencyKey(ctx, "charge"), o)
+	})
 	if errors.Is(err, errDeclined) {
 		return client.Bury(err) // another try would not help, so the job is dead at once
 	}
 	if err != nil {
 		return err // the task is retried
 	}
-	if _, err := SendReceipt.Enqueue(ctx, s.app, o, task.Unique(key, 10*time.Minute)); err != nil {
+	err = task.Do(ctx, "receipt", func(ctx context.Context) error {
+		_, err := SendReceipt.Enqueue(ctx, s.app, o, task.Unique(task.IdempotencyKey(ctx, "receipt"), 10*time.Minute))
+		return err
+	})
+	if err != nil {
+		return err
+	}
+	if err := task.Sleep(ctx, "cool-off", coolOff); err != nil {
+		return err // the worker is free for other tasks meanwhile
+	}
+	err = task.Do(ctx, "review", func(ctx context.Context) error {
+		return askForReview(ctx, task.IdempotencyKey(ctx, "review"), o)
+	})
+	if err != nil {
 		return err
 	}
 	return task.Current(ctx).SetResult(map[string]string{"payment": payment})
@@ -133,17 +151,29 @@ func publishProduct(ctx context.Context, p Product) error {
 	return run.SetResult(fmt.Sprintf("product %d has %d of %d photos", p.ID, run.Counts.Done, run.Counts.Total))
 }
 
-// salesReport takes long, so it reports its progress. If someone cancels it, ctx ends and readSales returns an error.
+// tally is how far a report has got.
+type tally struct {
+	Days  int `json:"days"`
+	Cents int `json:"cents"`
+}
+
+// salesReport takes long, so it reports its progress, and a cursor lets it go on after a deploy. If someone cancels it, ctx ends and
+// readSales returns an error.
 func salesReport(ctx context.Context, r Report) error {
 	run := task.Current(ctx)
-	cents := 0
-	for day := range r.Days {
-		run.Progress(fmt.Sprintf("day %d of %d (%d%%)", day+1, r.Days, 100*day/r.Days))
+	cursor, err := task.NewCursor(ctx, "sales", tally{})
+	if err != nil {
+		return err
+	}
+	for sum := cursor.Value(); sum.Days < r.Days; sum = cursor.Value() {
+		run.Progress(fmt.Sprintf("day %d of %d (%d%%)", sum.Days+1, r.Days, 100*sum.Days/r.Days))
 		sales, err := readSales(ctx)
 		if err != nil {
 			return err
 		}
-		cents += sales
+		if err := cursor.Set(ctx, tally{Days: sum.Days + 1, Cents: sum.Cents + sales}); err != nil {
+			return err
+		}
 	}
-	return run.SetResult(map[string]int{"cents": cents})
+	return run.SetResult(map[string]int{"cents": cursor.Value().Cents})
 }

@@ -100,9 +100,11 @@ func TestShop(t *testing.T) {
 
 	t.Run("fills the dashboard", func(t *testing.T) {
 		for _, want := range []struct{ query, task, text string }{
-			{"queue=payments&state=finished", "charge_card", "paid-order:"},
-			{"queue=payments&state=retrying", "charge_card", "HTTP "},
-			{"queue=payments&state=dead", "charge_card", "HTTP 402"},
+			{"queue=payments&state=delayed", "fulfil_order", "cool-off"},
+			{"queue=reports&state=active", "sales_report", "cursor"},
+			{"queue=payments&state=finished", "fulfil_order", "paid-order-"},
+			{"queue=payments&state=retrying", "fulfil_order", "HTTP "},
+			{"queue=payments&state=dead", "fulfil_order", "HTTP 402"},
 			{"queue=mail&state=dead", "send_receipt", "SMTP 552"},
 			{"queue=photos&state=dead", "resize_photo", "goroutine"},
 			{"queue=reminders&state=delayed", "send_reminder", "cart:"},
