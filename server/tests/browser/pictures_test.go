@@ -90,7 +90,7 @@ func TestShopPictures(t *testing.T) {
 	}{
 		{"overview-desktop", light, full, fixed("#/"), overview},
 		{"overview-phone", light, 844, fixed("#/"), overview},
-		{"retrying-desktop", light, full, fixed("#/queue/payments/retrying"), "charge_card"},
+		{"retrying-desktop", light, full, fixed("#/queue/payments/retrying"), "fulfil_order"},
 		{"queue-dark", dark, full, fixed("#/queue/mail/dead"), "details vary"},
 		{"workers-dark", dark, low, fixed("#/workers"), "sales_report"},
 		{"progress-desktop", light, full, job("reports", "active"), "of 30 ("},
@@ -98,6 +98,7 @@ func TestShopPictures(t *testing.T) {
 		{"job-desktop", light, full, job("payments", "finished"), "paid-order"},
 		{"failure-desktop", light, full, job("photos", "dead"), "main.resize"},
 		{"schedules-desktop", light, low, fixed("#/schedules"), "nightly-sales"},
+		{"steps-desktop", light, full, job("payments", "scheduled"), "Sleeps until"},
 	}
 	var names []string
 	for _, v := range views {
