@@ -115,7 +115,6 @@ test('a cursor is saved once a second, and goes on after a stop', async (t) => {
   const { log, proxy, saved, start, work } = await setUp(t);
   const skip = skipping(t);
   const items = [];
-  let worker;
   const handle = await start(({ cursor, step }) => step('loop', async () => {
     for (const next = cursor('c', 0); next.value < 9; await next.set(next.value + 1)) {
       items.push(next.value);
@@ -126,7 +125,7 @@ test('a cursor is saved once a second, and goes on after a stop', async (t) => {
       }
     }
   }));
-  worker = work({ stopTime: 30 });
+  const worker = work({ stopTime: 30 });
   await log.gets(/: interrupted/);
   await worker.stop();
   assert.deepEqual([await saved(handle), proxy.lines(SAVE).map((line) => /"cursor":(\d+)/.exec(line)[1])], [{ c: { cursor: 6 } }, ['3']]);

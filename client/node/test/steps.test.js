@@ -7,7 +7,7 @@ const { setImmediate: nextTurn } = require('node:timers/promises');
 
 const { App, Bury, capture, Client, Postpone, StepError } = require('disqo');
 
-const { gate, recorder } = require('./helpers');
+const { gate, recorder, skipping } = require('./helpers');
 const { noting } = require('./steps');
 
 const DAY = 86400;
@@ -114,6 +114,18 @@ test('a forgotten await neither finishes the task nor is an unhandled rejection'
   released.open();
   await log.gets(/has called "late" after its end/);
   assert.deepEqual([await sleeper.state(), note.ran], ['delayed', []]);
+});
+
+test('a task may return while its cursor is being saved', async (t) => {
+  const { start } = captured();
+  const skip = skipping(t);
+  const handle = await start(({ cursor }) => {
+    const next = cursor('c', 0);
+    skip(1);
+    void next.set(1);
+    return next.value;
+  });
+  assert.equal(await handle.result(), 1);
 });
 
 test('the key is the UUID that other languages derive', async () => {

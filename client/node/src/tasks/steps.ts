@@ -165,7 +165,9 @@ export class Steps implements ReportedSteps {
       takeBack();
       throw tooLarge(name, save.problem);
     }
-    this.checkOpen();
+    if (this.suspension) {
+      throw this.suspension;
+    }
   }
 
   /** No save follows an unconfirmed one, which could arrive later and undo it. */
