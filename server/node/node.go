@@ -106,7 +106,7 @@ func New(o Options) (*Node, error) {
 	n.Queues = queueing.New(c, p, ss, n.Admission, &n.Rules, n.Stats)
 	n.Queues.SetDefaults(defaultRepl, defaultSync)
 	n.Absence = absence.New(h, c, n.Waits, p, n.Rounds, ss)
-	n.OwnerCalls = ownercall.New(c, n.Waits, p, n.Rounds, ss, n.Absence, o.ErrorText)
+	n.OwnerCalls = ownercall.New(c, n.Time.Now, n.Waits, p, n.Rounds, ss, n.Absence, o.ErrorText)
 	n.Consumers = consumers.New(c, p, ss, &n.OwnerCalls)
 	n.Lookups = lookup.New(c, n.Waits, p, n.Rounds, ss, &n.OwnerCalls, o.Watched)
 	n.Searcher = search.New(c, ss)

@@ -4,6 +4,7 @@ import (
 	"errors"
 
 	"github.com/disqo/disqo/store/jobid"
+	"github.com/disqo/disqo/store/unit"
 )
 
 // COMMAND asks a node to change the jobs that it owns, for a client of the sender. Its first byte says whether it is a question, an
@@ -49,7 +50,8 @@ type Command struct {
 	Body     []byte // NACK or WORKING gives the job this one; nil: it keeps its body
 	TTL      uint32 // NACK lets the job live at least so many seconds from now
 
-	Unfinished bool // DELJOB spares jobs that have ended
+	Unfinished bool        // DELJOB spares jobs that have ended
+	SentAt     unit.Millis // the cluster's time when the client's node began to look for the owner; 0: it has not, or there is no Body
 }
 
 // HasReason reports whether Text says why jobs have failed.
@@ -141,7 +143,7 @@ type Detail struct {
 }
 
 // Append appends the encoding: 1 | round 8 | op 1 | flags 1 | delay 8 | priority 4 | text, with length 4 | jobs 4, each with
-// id 24 | token 8 | seq 1 | flags 1. Then follow TTL 4 | flags 1 | body and worker, each with length 4 | flags 1, unless they are 0.
+// id 24 | token 8 | seq 1 | flags 1. Then follow TTL 4 | flags 1 | body and worker, each with length 4 | flags 1 | sent at 8, as far as they are not 0.
 func (m *Request) Append(dst []byte) []byte {
 	dst = append(le.AppendUint64(append(dst, commandQuestion), m.Round), byte(m.Op), flagsOf(m.TakeOver, m.Free, m.Group, m.Text != nil, m.Failed, m.Yield, m.Crashed, m.Undone))
 	dst = appendSized(le.AppendUint32(le.AppendUint64(dst, uint64(m.Delay)), m.Priority), m.Text)
@@ -150,9 +152,12 @@ func (m *Request) Append(dst []byte) []byte {
 		t := &m.Jobs[i]
 		dst = append(le.AppendUint64(append(dst, t.ID[:]...), uint64(t.Token)), t.Seq, flagsOf(t.HasSeq, t.Lapsed, t.HasCopy))
 	}
-	dst = appendSized(appendSized(append(le.AppendUint32(dst, m.TTL), flagsOf(m.Body != nil, m.Unfinished)), m.Body), []byte(m.Worker))
-	if m.Describe {
+	dst = appendSized(appendSized(append(le.AppendUint32(dst, m.TTL), flagsOf(m.Body != nil, m.Unfinished, m.SentAt != 0)), m.Body), []byte(m.Worker))
+	if m.Describe || m.SentAt != 0 {
 		dst = append(dst, flagsOf(m.Describe))
+	}
+	if m.SentAt != 0 {
+		dst = le.AppendUint64(dst, uint64(m.SentAt))
 	}
 	return dst
 }
@@ -212,15 +217,18 @@ func (r *reader) request() *Request {
 		r.unpackFlags(&t.HasSeq, &t.Lapsed, &t.HasCopy)
 		m.Jobs = append(m.Jobs, t)
 	}
-	var hasBody bool
+	var hasBody, hasTime bool
 	m.TTL = r.uint32()
-	r.unpackFlags(&hasBody, &m.Unfinished)
+	r.unpackFlags(&hasBody, &m.Unfinished, &hasTime)
 	if body := r.bytes(r.uint32()); hasBody {
 		m.Body = append([]byte{}, body...)
 	}
 	m.Worker = r.worker()
 	if len(r.rest) > 0 {
 		r.unpackFlags(&m.Describe)
+	}
+	if hasTime {
+		m.SentAt = unit.Millis(r.uint64())
 	}
 	longProgress := m.Op == OpWorking && len(m.Text) > MaxProgress
 	if m.Op >= numOps || m.Delay > maxDelay || len(m.Text) > MaxResult || longProgress {

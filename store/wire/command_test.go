@@ -21,6 +21,10 @@ func TestCommandArrivesAsSent(t *testing.T) {
 	question, _, err := DecodeCommand(append(someOrder.Append(nil), "\x00of a later version"...))
 	require.NoError(t, err)
 	require.Equal(t, someOrder, question)
+	save := &Request{Command: Command{Op: OpWorking, Body: []byte("b"), SentAt: 13}}
+	question, _, err = DecodeCommand(save.Append(nil))
+	require.NoError(t, err)
+	require.Equal(t, save, question)
 	_, answer, err := DecodeCommand(someResults.Append(nil))
 	require.NoError(t, err)
 	require.Equal(t, someResults, answer)

@@ -29,20 +29,21 @@ type Calls struct {
 
 // state is what Calls shares with the results of Through.
 type state struct {
-	clock     clock.Clock
-	waits     *clock.Waits
-	peers     *peers.Peers
-	rounds    *round.Table
-	absence   *absence.Absence
-	errorText func(error) string
+	clock       clock.Clock
+	clusterTime func() int64 // in milliseconds
+	waits       *clock.Waits
+	peers       *peers.Peers
+	rounds      *round.Table
+	absence     *absence.Absence
+	errorText   func(error) string
 
 	returns    returns
 	background background
 }
 
 // New returns the Calls of a node.
-func New(c clock.Clock, w *clock.Waits, p *peers.Peers, rounds *round.Table, ss *shards.Shards, a *absence.Absence, errorText func(error) string) Calls {
-	st := &state{clock: c, waits: w, peers: p, errorText: errorText, rounds: rounds, absence: a}
+func New(c clock.Clock, clusterTime func() int64, w *clock.Waits, p *peers.Peers, rounds *round.Table, ss *shards.Shards, a *absence.Absence, errorText func(error) string) Calls {
+	st := &state{clock: c, clusterTime: clusterTime, waits: w, peers: p, errorText: errorText, rounds: rounds, absence: a}
 	st.returns.underWay = map[wire.Target]bool{}
 	return Calls{st, ss}
 }
@@ -96,7 +97,10 @@ func (cs *Calls) Run(o *wire.Request, wake func(), logged *shards.AOFPos) (t Tal
 	}
 	call = &Call{Tally: Tally{Sum: t.Sum}, missed: t.Err, calls: &Calls{cs.state, cs.shards.Plain()}, command: o.Command, jobs: rest}
 	call.command.Text = bytes.Clone(o.Text)
-	call.command.Body = bytes.Clone(o.Body)
+	if o.Body != nil {
+		call.command.Body = bytes.Clone(o.Body)
+		call.command.SentAt = unit.Millis(cs.clusterTime())
+	}
 	call.setWake(wake)
 	return t, call
 }

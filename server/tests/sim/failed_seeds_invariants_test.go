@@ -19,6 +19,8 @@ var failedWithInvariants = []failedGroup{
 	{"the record of a job from a killed node held up a claim for a minute", runComparison, []uint64{94}},
 	{"a paused node refused the last copy of a node that stopped", onlyPart((*sim).compareWithOneNode), []uint64{1799110000000412}},
 	{"a forgotten node offered a dead job to the leader, and did not hear of its KICK", withNodesOfSeed, []uint64{1799110000000450}},
+	{"a save lost to the one before it, which a second holder had run", withNodesOfSeed, []uint64{1799210000000167}},
+	{"the check took the record of a handover for a job with a key", withNodesOfSeed, []uint64{1799210000000218}},
 }
 
 func TestFailedSeedsWithInvariants(t *testing.T) {

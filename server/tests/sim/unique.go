@@ -113,21 +113,18 @@ const transitTime = 5 * second
 
 // isLostInTransit reports whether the running nodes have only old records that another node has an at-most-once job. None will deliver it.
 func isLostInTransit(j *job) bool {
-	for _, holder := range j.holders {
-		p := holder.p
-		if !p.alive || !p.get(j, func(*model.Job) {}) {
-			continue
-		}
-		isOldRecord := false
-		p.node.Shards.ByHash(j.id.Hash()).Read(func(s *store.Shard) {
-			h := s.Table.Handle(&j.id)
-			isOldRecord = h != 0 && s.Table.HandedOver(h) && p.clock() >= s.Table.HandedOverAt(h)+transitTime
-		})
-		if !isOldRecord {
-			return false
-		}
-	}
-	return true
+	return !slices.ContainsFunc(j.holders, func(h holder) bool {
+		return h.p.alive && h.p.get(j, func(*model.Job) {}) && !h.p.hasOldRecord(j)
+	})
+}
+
+// hasOldRecord reports whether a node knows only that it has passed an at-most-once job on, too long ago to keep its key.
+func (p *proc) hasOldRecord(j *job) (is bool) {
+	p.node.Shards.ByHash(j.id.Hash()).Read(func(s *store.Shard) {
+		h := s.Table.Handle(&j.id)
+		is = h != 0 && s.Table.HandedOver(h) && p.clock() >= s.Table.HandedOverAt(h)+transitTime
+	})
+	return is
 }
 
 // over reports whether a client has ended a job. In a partition, the other side may not know or accept that.
@@ -165,7 +162,7 @@ func (c *clients) mayMissKey(j, o *job) excuse {
 		return why
 	}
 	for _, h := range o.holders {
-		if h.copyAt < j.added && since == j.added && h.p.alive && h.p.hasLive(o.id) && s.faultAmong([]*proc{j.holders[0].p, h.p}, separating, since) == "" {
+		if h.copyAt < j.added && since == j.added && h.p.alive && h.p.hasLive(o.id) && !h.p.hasOldRecord(o) && s.faultAmong([]*proc{j.holders[0].p, h.p}, separating, since) == "" {
 			return "" // this one could answer all the time
 		}
 	}

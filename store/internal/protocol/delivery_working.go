@@ -63,7 +63,7 @@ func (s *Shard) working(now unit.Millis, id *jobid.ID, token int64, command *wir
 		if err := s.checkBody(h, command.Body); err != nil {
 			return 0, err
 		}
-		s.revise(now, h, &Refusal{Body: command.Body}, fx)
+		s.revise(now, h, &Refusal{Body: command.Body, SentAt: command.SentAt}, fx)
 	}
 	c := s.Table.Copies(h)
 	s.Table.KeepRun(h, j)

@@ -44,7 +44,7 @@ func (s *Shard) revise(now unit.Millis, h jobid.Handle, how *Refusal, fx *model.
 	revision := s.Table.Revision(h) + 1
 	switch longer := s.prolong(h, now+unit.Millis(how.TTL)*1000); {
 	case how.Body != nil:
-		revision = s.Table.NextBodyRevision(now, h, s.stale.latest[*j.ID()].revision)
+		revision = s.Table.NextBodyRevision(now, how.SentAt, h, s.stale.latest[*j.ID()].revision)
 		s.bodyReserve.take(*j.ID(), s.excessGrowth(h, how.Body))
 		s.Queues.SetBody(h, how.Body)
 	case !longer:

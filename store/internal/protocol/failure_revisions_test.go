@@ -11,6 +11,7 @@ import (
 	"github.com/disqo/disqo/store/internal/table"
 	"github.com/disqo/disqo/store/jobid"
 	"github.com/disqo/disqo/store/model"
+	"github.com/disqo/disqo/store/unit"
 	"github.com/disqo/disqo/store/wire"
 )
 
@@ -128,49 +129,57 @@ func TestLaterBodyWinsAfterAPartition(t *testing.T) {
 	require.Equal(t, allNew, bodiesOf(m, id))
 }
 
-// save runs WORKING BODY at a node, which takes the job over if it does not own it.
-func save(n *storetest.Node, id jobid.ID, token int64, body string) (lease uint32) {
-	request := &wire.Request{Command: wire.Command{Op: wire.OpWorking, Body: []byte(body)}, TakeOver: true}
+// save runs WORKING BODY at a node, which takes the job over if it does not own it. sentAt is 0 for a client of that node.
+func save(n *storetest.Node, id jobid.ID, token int64, body string, sentAt unit.Millis) {
+	request := &wire.Request{Command: wire.Command{Op: wire.OpWorking, Body: []byte(body), SentAt: sentAt}, TakeOver: true}
 	n.Apply(func(s *protocol.Shard) {
 		r, _, err := s.Run(n.Mesh.Now, request, &wire.Target{ID: id, Token: token}, nil, &n.Fx)
 		require.NoError(n.T, err)
-		lease = r.Value
+		require.EqualValues(n.T, 5, r.Value)
 	})
 	n.Mesh.Pass(10)
-	return lease
 }
 
-// The node that has delivered the job is cut off, and runs an old save when its consumer has long gone on at another node.
-func TestLateSaveUndoesNoLaterOne(t *testing.T) {
+// Two holders run the saves of one delivery without hearing of each other. The body that the consumer has sent last wins.
+func TestLatestSaveWins(t *testing.T) {
 	t.Parallel()
-	m, id := revisable(t)
-	token := m.Nodes[0].Take("q")
-	require.EqualValues(t, 5, save(m.Nodes[0], id, token, "first"))
-	require.Equal(t, []string{"first", "first", "first"}, bodiesOf(m, id))
-	m.Partition([]int{0}, []int{1, 2})
-	require.NotZero(t, save(m.Nodes[1], id, token, "new"))
-	require.NotZero(t, save(m.Nodes[0], id, token, "late"))
-	m.Heal()
-	m.Connect(0)
-	m.Pass(20)
-	require.Equal(t, allNew, bodiesOf(m, id))
-}
-
-// A holder that has missed some saves takes the job over. Its one save must outrank them all.
-func TestSaveAfterATakeoverWins(t *testing.T) {
-	t.Parallel()
-	m, id := revisable(t)
-	token := m.Nodes[0].Take("q")
-	m.Pass(10)
-	m.Partition([]int{0}, []int{1, 2})
-	for range 5 {
-		require.NotZero(t, save(m.Nodes[0], id, token, "missed"))
+	for name, run := range map[string]func(m *storetest.Mesh, id jobid.ID, token int64){
+		"one was late on a link": func(m *storetest.Mesh, id jobid.ID, token int64) {
+			sentAt := m.Now
+			m.Pass(10)
+			save(m.Nodes[1], id, token, "new", m.Now)
+			save(m.Nodes[0], id, token, "late", sentAt)
+		},
+		"one has waited during a freeze": func(m *storetest.Mesh, id jobid.ID, token int64) {
+			save(m.Nodes[1], id, token, "new", 0)
+			m.Nodes[0].Apply(func(s *protocol.Shard) { s.Thaw(m.Now, 0) })
+			save(m.Nodes[0], id, token, "late", 0)
+		},
+		"the owner is back in time for the next": func(m *storetest.Mesh, id jobid.ID, token int64) {
+			save(m.Nodes[1], id, token, "second", m.Now)
+			save(m.Nodes[0], id, token, "new", m.Now)
+		},
+		"the new owner has missed some": func(m *storetest.Mesh, id jobid.ID, token int64) {
+			for range 5 {
+				save(m.Nodes[0], id, token, "missed", 0)
+			}
+			save(m.Nodes[1], id, token, "new", 0)
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			m, id := revisable(t)
+			token := m.Nodes[0].Take("q")
+			save(m.Nodes[0], id, token, "first", 0)
+			require.Equal(t, []string{"first", "first", "first"}, bodiesOf(m, id))
+			m.Partition([]int{0}, []int{1, 2})
+			run(m, id, token)
+			m.Heal()
+			m.Connect(0)
+			m.Pass(20)
+			require.Equal(t, allNew, bodiesOf(m, id))
+		})
 	}
-	require.NotZero(t, save(m.Nodes[1], id, token, "new"))
-	m.Heal()
-	m.Connect(0)
-	m.Pass(20)
-	require.Equal(t, allNew, bodiesOf(m, id))
 }
 
 // A holder without memory for a longer body leaves the job to one that has the body. An old body is still better than a lost job.

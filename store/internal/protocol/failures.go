@@ -34,6 +34,8 @@ type Refusal struct {
 	Body  []byte // replaces that of the job; nil: none does
 	TTL   uint32 // seconds from now for which the job lives at least
 	Blame
+
+	SentAt unit.Millis // see wire.Command
 }
 
 // revises reports whether the job gets another body or TTL. r may be nil.

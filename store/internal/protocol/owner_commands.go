@@ -132,7 +132,7 @@ func (s *Shard) execute(now unit.Millis, c *wire.Command, t *wire.Target, fx *mo
 			changed = s.endTiedLease(now, c, t, fx)
 			break
 		}
-		how := &Refusal{Delay: c.Delay, Free: c.Free, Group: c.Group, Yield: c.Yield, Body: c.Body, TTL: c.TTL, Blame: Blame{c.Text, c.Worker}}
+		how := &Refusal{Delay: c.Delay, Free: c.Free, Group: c.Group, Yield: c.Yield, Body: c.Body, TTL: c.TTL, Blame: Blame{c.Text, c.Worker}, SentAt: c.SentAt}
 		err = s.CheckRefusal(id, how)
 		changed = err == nil && s.Nack(now, id, how, fx)
 	case wire.OpBury:

@@ -25,15 +25,14 @@ const bodyStep = 1 << 8
 
 // NextBodyRevision returns the revision for a new body of a job. known is the latest one that this node has heard of.
 //
-// At the node that has made the delivery, a body has the time of that delivery. A command may have waited there during a freeze, and must
-// not undo what the consumer has saved at another node meanwhile.
-func (s *Table) NextBodyRevision(now unit.Millis, h jobid.Handle, known uint64) uint64 {
+// A command that runs late must not undo what its consumer has saved at another holder meanwhile. So a body has the time at which the
+// client's node has sent it. If that is this node, and it was away since the delivery, the command may be as old as the delivery.
+func (s *Table) NextBodyRevision(now, sentAt unit.Millis, h jobid.Handle, known uint64) uint64 {
 	token := s.tokens[s.Slot(h).id]
-	at := unit.Millis(token.value)
-	if !token.isOwn {
-		at = max(at, s.ToClusterTime(now))
+	if sentAt == 0 && !(token.isOwn && s.IsRejoining(now)) {
+		sentAt = s.ToClusterTime(now)
 	}
-	return max(max(known, s.Revision(h))+bodyStep, uint64(at)<<RevisionShift)
+	return max(max(known, s.Revision(h))+bodyStep, uint64(max(sentAt, unit.Millis(token.value)))<<RevisionShift)
 }
 
 // Revision returns the revision of a job.
