@@ -33,7 +33,7 @@ function signature(name, node) {
 // Each of these types extends a released one. So a parameter still takes what it took, and a result has what it had.
 const EXTENSIONS = [
   ['(job: WorkerJob) => unknown', 'Handler'],
-  ['run: WorkerTaskRun', 'run: TaskRun'],
+  ['run: DurableTaskRun', 'run: TaskRun'],
   [/^AppOptions$/, '{ outbox?: string; }'],
   [/^(PeriodicOptions|Omit<TaskOptions<Args>, 'timeLimit' \| 'parse'>)$/, 'EnqueueOptions'],
   [/^TaskCapture$/, 'Capture'],
