@@ -193,7 +193,7 @@ func TestReportWaitsForASave(t *testing.T) {
 	s.script(redis.UniversalOptions{}, func(written string) string {
 		if hasBody(written, "WORKING") {
 			assert.Error(t, outlastLimit(handling)) // the task's own goroutine writes the save
-			s.do("PING") // gives a report that does not wait the time to come first
+			s.do("PING")                            // gives a report that does not wait the time to come first
 			sent.add("save")
 		} else if strings.Contains(written, "\r\nNACK\r\n") {
 			sent.add("NACK")
