@@ -50,7 +50,7 @@ var (
 	foldersWithoutReplies = []string{"../beanstalk", "../command/catalog", "../config", "../testdata", "../tests"}
 	// notErrorCodes are the other upper-case words that strings begin with: commands, options and protocols.
 	notErrorCodes = strings.Fields(`ACL ADDJOB AUTH BACKOFF BURST CLIENT CLUSTER CONFIG DEBUG DELETE GET GROUPMAXJOBS MAXBYTES MAXJOBS
-		MAXTRIES ONEXPIRE OPTIONS ORDERED POST PROXY PSUBSCRIBE PUT SHUTDOWN SLOWLOG SUBSCRIBE TCP`)
+		MAXTRIES ONEXPIRE OPTIONS ORDERED POST PROXY PSUBSCRIBE PUT SHUTDOWN SLOWLOG SUBSCRIBE TCP WORKING`)
 
 	leadingCode = regexp.MustCompile(`^-?([A-Z]{3,}) `)
 )
