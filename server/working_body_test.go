@@ -39,6 +39,26 @@ func TestWorkingBody(t *testing.T) {
 	require.Regexp(t, "^-NOJOB", c.Do("WORKING", second, "BODY", "late"))
 }
 
+// A save may arrive after the NACK of a worker that has given up on it. It must not take the job out of its queue, or end its sleep.
+func TestLateWorkingBody(t *testing.T) {
+	t.Parallel()
+	srv := servertest.StartManual(t)
+	c := srv.Dial(t)
+	id := c.Job("q", "first", "RETRY", "60")
+	for _, delay := range []string{"0", "10"} {
+		delivery := deliveryFrom(t, c, "q")
+		c.Expect("1 0", "NACK "+delivery+" FREE DELAY "+delay+" BODY latest", "WORKING "+delivery+" BODY late")
+		srv.Advance(11 * time.Second)
+		c.Expect("1", "QLEN q")
+		require.Equal(t, "latest", c.Fields("SHOW", id)["body"])
+	}
+
+	lapsed := deliveryFrom(t, c, "q")
+	srv.Advance(61 * time.Second)
+	c.Expect("1 60 0", "QLEN q", "WORKING "+lapsed+" BODY slow", "QLEN q")
+	require.Equal(t, "slow", c.Fields("SHOW", id)["body"])
+}
+
 func TestRefusedWorkingBodyChangesNothing(t *testing.T) {
 	t.Parallel()
 	srv := servertest.StartManual(t, "--max-job-size", "1kb")

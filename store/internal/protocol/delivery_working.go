@@ -60,6 +60,9 @@ func (s *Shard) working(now unit.Millis, id *jobid.ID, token int64, command *wir
 		return j.Retry(), nil
 	}
 	if command.Body != nil && !planted.Is(planted.DroppedSave) {
+		if s.wasGivenBack(j) { // the save was held up, and its consumer has gone on without it
+			return 0, nil
+		}
 		if err := s.checkBody(h, command.Body); err != nil {
 			return 0, err
 		}
@@ -84,6 +87,11 @@ func (s *Shard) working(now unit.Millis, id *jobid.ID, token int64, command *wir
 		s.sendLeased(now, h, s.Table.Others(h), causedByClient, fx)
 	}
 	return j.Retry(), nil
+}
+
+// wasGivenBack reports whether a job waits for its next delivery, although the lease of its latest one has not lapsed here.
+func (s *Shard) wasGivenBack(j *table.Slot) bool {
+	return j.State().In(1<<jobstate.Queued|1<<jobstate.BackingOff) && !s.Table.HasLapsed(j.ID(), j.DeliverySeq())
 }
 
 // noteProgress gives a job the progress text of a WORKING, unless that is nil.
