@@ -2,7 +2,6 @@ package task
 
 import (
 	"context"
-	"crypto/rand"
 	"crypto/sha1"
 	"encoding/json"
 	"errors"
@@ -36,7 +35,7 @@ func stepError(name string, problem error) error {
 // The result is always decoded from its JSON, also the first time. Each step, sleep and cursor of a task needs its own name, and only one step
 // can run at a time. Return any error of Step from the task; it may also be [ErrSuspended] or [ErrStep].
 //
-// If a test calls the task's function directly, each step just runs.
+// ctx must come from a running task, so a test needs RunTasks of package disqotest.
 func Step[T any](ctx context.Context, name string, run func(ctx context.Context) (T, error)) (T, error) {
 	var result T
 	err := step(ctx, name, func(saved json.RawMessage) (err error) {
@@ -119,17 +118,14 @@ func decodeValue[T any](encoded json.RawMessage) (value T, err error) {
 var urlNamespace = []byte("\x6b\xa7\xb8\x11\x9d\xad\x11\xd1\x80\xb4\x00\xc0\x4f\xd4\x30\xc8")
 
 // IdempotencyKey returns a UUID for a name that is the same in each delivery of the task's job, and in each language. Pass it to the service
-// that a step calls. If a test calls the task's function directly, it is random.
+// that a step calls. It panics if ctx does not come from a running task.
 func IdempotencyKey(ctx context.Context, name string) string {
-	var id [sha1.Size]byte
-	version := byte(5)
-	if job := Current(ctx).ID; job != "" {
-		id = sha1.Sum(slices.Concat(urlNamespace, []byte("disqo:"+job+":"+name)))
-	} else {
-		_, _ = rand.Read(id[:]) // it never fails
-		version = 4
+	job := Current(ctx).ID
+	if job == "" {
+		panic(stepError(name, errNoTask))
 	}
-	id[6] = id[6]&0x0f | version<<4
-	id[8] = id[8]&0x3f | 0x80
+	id := sha1.Sum(slices.Concat(urlNamespace, []byte("disqo:"+job+":"+name)))
+	id[6] = id[6]&0x0f | 0x50 // the version
+	id[8] = id[8]&0x3f | 0x80 // the variant
 	return fmt.Sprintf("%x-%x-%x-%x-%x", id[:4], id[4:6], id[6:8], id[8:10], id[10:16])
 }

@@ -33,8 +33,6 @@ func BatchStep(ctx context.Context, name string, tasks func(ctx context.Context)
 	var counts Counts
 	err := j.alone(name, stepstate.Batch, func(e stepstate.Entry) (err error) {
 		switch {
-		case j.app == nil:
-			return fmt.Errorf("disqo: batch step %q needs a worker: in a test, enqueue the task, and call RunTasks of package disqotest", name)
 		case e.Kind == stepstate.None:
 			return j.beginBatch(ctx, name, tasks, options)
 		case e.Value == nil:

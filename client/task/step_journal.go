@@ -23,7 +23,7 @@ const (
 
 // journal has the steps of one delivery. It implements link.Steps.
 type journal struct {
-	app      *App // nil outside a worker
+	app      *App
 	job      *client.Job
 	delivery link.Delivery
 	now      func() time.Time
@@ -40,11 +40,16 @@ type journal struct {
 	savedAt    time.Time       // of the last attempt, or else when the first cursor was opened
 }
 
-// journalOf returns the journal of a running task, and reads its state at the first call. Outside a worker, it returns an empty one.
+// errNoTask is the problem of a context that does not come from a task. Its steps could not be saved, and its sleeps would be skipped.
+var errNoTask = errors.New("the context has no running task: pass on the task's own, and in a test, use RunTasks of package disqotest")
+
+// journalOf returns the journal of a running task, and reads its state at the first call. Outside a worker, it returns an unusable one.
 func journalOf(ctx context.Context) *journal {
 	r, ok := ctx.Value(runKey{}).(*running)
 	if !ok || link.WorkerOf(r.Job) == nil {
-		return newJournal()
+		j := newJournal()
+		j.unusable = func(name string) error { return stepError(name, errNoTask) }
+		return j
 	}
 	r.opening.Do(func() {
 		r.journal = newJournal()
@@ -54,7 +59,7 @@ func journalOf(ctx context.Context) *journal {
 }
 
 func newJournal() *journal {
-	return &journal{delivery: direct{}, now: time.Now, state: &stepstate.State{}, used: map[string]bool{}}
+	return &journal{now: time.Now, state: &stepstate.State{}, used: map[string]bool{}}
 }
 
 func (j *journal) open(ctx context.Context, app *App, job *client.Job) {
@@ -235,12 +240,3 @@ func (j *journal) Flush() (saved bool) {
 	defer j.mu.Unlock()
 	return !j.dirty || j.save() == nil && !j.dirty
 }
-
-// direct is the delivery of a function that a test has called itself. It never ends.
-type direct struct{}
-
-func (direct) Ended() error                    { return nil }
-func (direct) Save([]byte) (bool, error)       { return true, nil }
-func (direct) Sleep(time.Duration, bool) error { return nil }
-func (direct) Check(bool) error                { return nil }
-func (direct) CheckReturn() error              { return nil }

@@ -9,8 +9,6 @@ import (
 
 // Sleep lets the task go on after this time, counted from the first delivery that gets here. Until then it returns [ErrSuspended], which the task
 // should return. A sleep occupies no handler and uses no try, and the job does not expire meanwhile.
-//
-// If a test calls the task's function directly, Sleep returns nil at once.
 func Sleep(ctx context.Context, name string, d time.Duration) error {
 	return SleepUntil(ctx, name, journalOf(ctx).now().Add(d))
 }

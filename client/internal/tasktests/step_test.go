@@ -299,18 +299,11 @@ func TestIdempotencyKey(t *testing.T) {
 func TestStepsOutsideAWorker(t *testing.T) {
 	t.Parallel()
 	ctx := t.Context()
-	for range 2 {
-		value, err := task.Step(ctx, "a", give[any](1))
-		require.NoError(t, err)
-		require.Equal(t, 1.0, value)
+	for _, err := range []error{
+		second(task.Step(ctx, "a", give(1))), task.Sleep(ctx, "nap", day), second(task.NewCursor(ctx, "page", 1)), second(task.BatchStep(ctx, "b", nil)),
+	} {
+		require.ErrorIs(t, err, task.ErrStep)
+		require.ErrorContains(t, err, "RunTasks")
 	}
-	require.ErrorIs(t, second(task.Step(ctx, "a", give(math.NaN()))), task.ErrStep)
-	require.NoError(t, task.Sleep(ctx, "nap", day))
-	c, err := task.NewCursor(ctx, "page", 1)
-	require.NoError(t, err)
-	require.NoError(t, c.Set(ctx, 2))
-	require.Equal(t, 2, c.Value())
-	require.Regexp(t, `^\w{8}-\w{4}-4\w{3}-[89ab]\w{3}-\w{12}$`, task.IdempotencyKey(ctx, "a"))
-	require.NotEqual(t, task.IdempotencyKey(ctx, "a"), task.IdempotencyKey(ctx, "a"))
-	require.ErrorContains(t, second(task.BatchStep(ctx, "b", nil)), "RunTasks")
+	require.Panics(t, func() { task.IdempotencyKey(ctx, "a") })
 }

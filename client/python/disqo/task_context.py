@@ -82,6 +82,7 @@ class RunningTask:
 
     def idempotency_key(self, name: str) -> str:
         """Return a UUID for a step, which is the same in each delivery of this job."""
+        self._journal.link.check_context()
         return idempotency_key(self._journal.link.job, name)
 
     def sleep(self, name: str, duration: Duration) -> None:
@@ -132,6 +133,6 @@ def current_task() -> RunningTask:
     """Return the task that is running.
 
     If the function was called directly, it gets a stand-in that is never cancelled and drops its progress.
-    Its steps just run, and its sleeps return at once.
+    Its steps just run, and its sleeps return at once, unless a task is running in this process.
     """
     return running.get() or RunningTask(Job(id="", queue="", body=b"", tries=0, token=0), {}, None)

@@ -87,6 +87,17 @@ def test_a_paused_queue_uses_no_try(broker: Broker, app: disqo.App) -> None:
         until(lambda: steps_of(broker, job), "the batch is added")
 
 
+def test_a_full_node_uses_no_try(broker: Broker, app: disqo.App, monkeypatch: pytest.MonkeyPatch) -> None:
+    def refuse(*_: Any) -> str:
+        raise disqo.OutOfMemory("OOM command not allowed")
+
+    item = app.task(name="item")(lambda: None)
+    job = app.task(name="t")(lambda: disqo.current_task().batch("all", [item.call()])).enqueue().id
+    monkeypatch.setattr(app._registry.store, "add", refuse)
+    with serving(app):
+        assert when(broker, job, "delayed")[b"tries"] == 0
+
+
 @pytest.mark.parametrize("waited, pause", [(39, 10), (3600, 30)])
 def test_a_waiting_task_is_delayed_until_its_batch_is_cancelled(
         broker: Broker, app: disqo.App, waited: int, pause: int) -> None:

@@ -1,6 +1,7 @@
 """disqo.testing imitates steps."""
 
 import asyncio
+from concurrent.futures import ThreadPoolExecutor
 from datetime import datetime, timedelta, timezone
 from typing import Any, Iterator, List
 
@@ -56,10 +57,24 @@ def test_a_test_can_stop_at_a_sleep(tasks: Capture, fulfil: Any, ran: List[Any])
     assert (first.state(), second.state(), ran.count("review")) == ("gone", "done", 1)
 
 
-def test_a_direct_call_does_not_sleep(fulfil: Any, ran: List[Any]) -> None:
+def test_a_direct_call_does_not_sleep(fulfil: Any, ran: List[Any], monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr("disqo._steps.link.under_way", set())  # other tests leave stuck tasks behind
     assert fulfil() == 7 and ran == ["start", "charge", "review"]
     with pytest.raises(disqo.StepError, match="disqo.testing.capture"):
         disqo.current_task().batch("all", [fulfil.call()])
+
+
+@pytest.mark.parametrize("use", [
+    lambda task: task.sleep("nap", 60), lambda task: task.step("a", int), lambda task: task.idempotency_key("a")])
+def test_a_thread_without_the_task_cannot_skip_its_steps(app: disqo.App, tasks: Capture, use: Any) -> None:
+    @app.task
+    def pooled() -> None:
+        with ThreadPoolExecutor() as pool:
+            pool.submit(lambda: use(disqo.current_task())).result()
+
+    pooled.enqueue()
+    with pytest.raises(disqo.StepError, match="this thread runs none"):
+        tasks.run()
 
 
 def test_an_async_test_can_run_both_kinds_of_tasks(app: disqo.App, tasks: Capture, fulfil: Any) -> None:

@@ -247,8 +247,8 @@ def test_a_handler_that_outlasts_a_stop_keeps_its_cursor(
     job = hang.enqueue().id
     worker = app.worker(stop_time=0)
     worker.run()
-    release.set()
     assert when(broker, job, "queued")[b"tries"] == 0 and steps_of(broker, job) == {"items": {"cursor": 7}}
+    release.set()  # only now, because a late success ends the job
 
 
 def test_a_cursor_is_saved_once_a_second(broker: Broker, app: disqo.App, wire: Wire) -> None:

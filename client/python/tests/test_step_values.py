@@ -63,7 +63,8 @@ def unresolved() -> "Missing":  # type: ignore[name-defined]  # noqa: F821
 
 
 @pytest.fixture
-def task() -> disqo.RunningTask:
+def task(monkeypatch: pytest.MonkeyPatch) -> disqo.RunningTask:
+    monkeypatch.setattr("disqo._steps.link.under_way", set())  # other tests leave stuck tasks behind
     return disqo.current_task()
 
 

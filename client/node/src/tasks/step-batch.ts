@@ -100,7 +100,7 @@ export class BatchStep {
       throw this.sleep(wait);
     }
     if (outcome.status === 'dead') {
-      throw new Error(`the batch ${wait.batch} of the step ${quoted(this.name)} is dead: retry it first, and then this task. Its reason: ${outcome.reason}`);
+      throw new Error(`the batch ${wait.batch} of the step ${quoted(this.name)} is dead: retry it first, and then this task. Its reason: ${outcome.reason ?? 'none was given'}`);
     }
     return this.finish(countsIn(outcome) ?? allUnknown(wait.total));
   }

@@ -9,7 +9,7 @@ from .._tasks.calls import Call, checked_calls
 from .._tasks.offload import in_thread
 from .._tasks.values import Mismatch
 from .._worker.handlers import is_unfinished
-from ..errors import QueueFull, QueuePaused, TaskDead
+from ..errors import DisqoError, OutOfMemory, QueueFull, QueuePaused, TaskDead, temporary
 from ..results import Outcome
 from ..task_format import COUNTS, Counts, from_json
 from .journal import Ending, Journal
@@ -73,7 +73,9 @@ class BatchStep:
         options = {"unique": idempotency_key(link.job, self.name), "unique_for": _KEY_TIME, "followup": True}
         try:
             batch, yields = link.add_batch(BatchOrder(tasks, self.queue, options, self.priority, self.clean_up))
-        except (QueuePaused, QueueFull) as e:
+        except DisqoError as e:
+            if not isinstance(e, (QueuePaused, QueueFull, OutOfMemory)) and not temporary(e):
+                raise
             self.journal.end(Ending(f"the batch of step {self.name!r} cannot be added now: {e}", _REFUSED_PAUSE))
         entry = {"batch": batch, "total": len(tasks), "since": in_milliseconds(link.now()), "yield": yields}
         self.journal.record(self.name, entry)
@@ -85,7 +87,8 @@ class BatchStep:
         if outcome is None:
             self.journal.end(self._waiting(entry))
         if outcome.status == "dead":
-            raise TaskDead(f"the batch of step {self.name!r} ({entry['batch']}) is dead: {outcome.reason}; "
+            raise TaskDead(f"the batch of step {self.name!r} ({entry['batch']}) is dead: "
+                           f"{outcome.reason or 'no reason was given'}; "
                            "retry the batch first, and then this task")
         return self._finish(entry, _counts_in(outcome, entry["total"]))
 

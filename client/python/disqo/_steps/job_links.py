@@ -33,6 +33,9 @@ class JobLink(Link):
         self._registry = registry
         self._ack_on_return = ack_on_return
 
+    def check_context(self) -> None:
+        pass
+
     def is_cancelled(self) -> bool:
         return self._cancellation.since is not None
 

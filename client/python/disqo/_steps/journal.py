@@ -96,6 +96,7 @@ class Journal:
     def claim(self, name: str, *kinds: str) -> Optional[Entry]:
         """Use a name, and return its entry if it has one. That must be of one of these kinds."""
         with self._lock:
+            self.link.check_context()
             self.check_open(name)
             check_name(name)
             state = self._read(name)

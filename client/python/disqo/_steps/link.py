@@ -3,7 +3,7 @@
 import time
 import uuid
 from enum import Enum, auto
-from typing import NamedTuple, Optional, Sequence, Tuple
+from typing import NamedTuple, Optional, Sequence, Set, Tuple
 
 from .._tasks.calls import Call
 from .._tasks.options import Options
@@ -31,6 +31,10 @@ class BatchOrder(NamedTuple):
     clean_up: bool
 
 
+under_way: Set["Link"] = set()
+"""The links of the tasks that are running in this process."""
+
+
 class Link:
     """The surroundings of a function that is called directly. Subclasses have a job."""
 
@@ -40,6 +44,12 @@ class Link:
 
     def __init__(self, job: Optional[str] = None) -> None:
         self.job = job or str(uuid.uuid4())
+
+    def check_context(self) -> None:
+        """Raise StepError if the caller may be a thread of a task. Its steps would silently not be saved."""
+        if under_way:
+            raise StepError("steps belong to a task, and this thread runs none: call current_task() in the task's own "
+                            "thread, and pass the result on")
 
     def comes_again(self) -> bool:
         """Return whether the job can be delivered once more."""

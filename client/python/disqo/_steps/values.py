@@ -25,7 +25,7 @@ def _unchanged(value: Any) -> Any:
         return [at(i, _unchanged, item) for i, item in enumerate(value)]
     if kind is not dict:
         raise Mismatch(f"is of type {kind.__name__}, which would not come back from JSON unchanged: "
-                       "pass returns= with the type, or use only JSON's types")
+                       "pass returns= with the type, use only JSON's types, or return nothing")
     if not all(type(key) is str for key in value):
         raise Mismatch("must have only str as keys, as in JSON")
     return {key: at(key, _unchanged, item) for key, item in value.items()}

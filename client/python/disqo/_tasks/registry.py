@@ -3,6 +3,7 @@
 import functools
 from typing import Any, Awaitable, Callable, ContextManager, Dict, List, Sequence, Set, TypeVar
 
+from .._steps.link import under_way
 from .._worker.job_log import with_task
 from ..errors import UnreadableTask
 from ..job import Job
@@ -97,9 +98,11 @@ class Registry:
                 journal.raise_if_ended()
 
         token = running.set(task)
+        under_way.add(journal.link)
         try:
             value = _around(self.on_run, Message(body.task, dict(values), body.headers), work)
         finally:
+            under_way.discard(journal.link)
             running.reset(token)
             journal.close()
             journal.raise_if_ended()
