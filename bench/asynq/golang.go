@@ -105,6 +105,36 @@ func goWorks(handlers int) func(context.Context, system, string, int) (float64, 
 	}
 }
 
+// goStepsOrWorks is goWorks, or the rate of the empty steps of tasks that have ten each.
+func goStepsOrWorks(handlers int) func(context.Context, system, string, int) (float64, error) {
+	const stepsPerTask = 10
+	return func(ctx context.Context, kind system, addr string, jobs int) (float64, error) {
+		if kind != asSteps {
+			return goWorks(handlers)(ctx, kind, addr, jobs)
+		}
+		tasks := max(1, jobs/stepsPerTask)
+		if _, err := goAdds(producers, withoutKeys)(ctx, asTasks, addr, tasks); err != nil {
+			return 0, err
+		}
+		app := &task.App{Client: client.New(&redis.UniversalOptions{Addrs: []string{addr}})}
+		defer app.Client.Close()
+		return timeWork(ctx, tasks*stepsPerTask, func(ctx context.Context, handle func()) error {
+			emptyTask.Register(app, func(ctx context.Context, _ struct{}) (err error) {
+				for i := 0; i < stepsPerTask && err == nil; i++ {
+					err = task.Do(ctx, strconv.Itoa(i), func(context.Context) error {
+						handle()
+						return nil
+					})
+				}
+				return err
+			})
+			w := app.Worker()
+			w.Handlers = handlers
+			return w.Run(ctx)
+		})
+	}
+}
+
 // goWorksOrMoves is goWorks, with a plain list in place of asynq.
 func goWorksOrMoves(handlers int) func(context.Context, system, string, int) (float64, error) {
 	return func(ctx context.Context, kind system, addr string, jobs int) (float64, error) {

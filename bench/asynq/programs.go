@@ -23,6 +23,7 @@ type program struct {
 var (
 	againstRedis = [2]system{onDisqo, onRedis}
 	againstJobs  = [2]system{asTasks, asJobs}
+	againstTasks = [2]system{asSteps, asTasks}
 	againstLimit = [2]system{onDisqo, atLimit}
 )
 
@@ -44,6 +45,7 @@ var programs = []program{
 	{"Active Job against Sidekiq: `perform_later` in one thread", againstRedis, 5000, 800, script("ruby", "active_job.rb", "add")},
 	{"Go tasks against plain jobs: 32 goroutines add", againstJobs, 100_000, 30_000, goAdds(32, withoutKeys)},
 	{"Go tasks: 32 handlers", againstJobs, 100_000, 30_000, goWorks(32)},
+	{"Go steps against tasks: 32 handlers", againstTasks, 100_000, 30_000, goStepsOrWorks(32)},
 	{"Python tasks against plain jobs: one thread adds", againstJobs, 10_000, 800, script(python, "python_tasks.py", "add")},
 	{"Python tasks: a worker", againstJobs, 10_000, 2000, script(python, "python_tasks.py", "work")},
 }

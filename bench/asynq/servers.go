@@ -24,6 +24,7 @@ const (
 	// These are on Disqo as well.
 	asTasks system = "tasks"
 	asJobs  system = "jobs"
+	asSteps system = "steps"
 	atLimit system = "limit" // no program runs; the rate follows from the time of a PING
 )
 
