@@ -4,7 +4,7 @@
 #     docker build -t disqo .
 #
 # Dockerfile.prebuilt makes the same image of a binary that was built outside.
-FROM golang:1.26 AS build
+FROM golang:1.27 AS build
 ARG VERSION=
 WORKDIR /src
 COPY go.mod go.sum ./

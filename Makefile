@@ -40,7 +40,7 @@ lint: ## gofmt, go vet, staticcheck
 	go run honnef.co/go/tools/cmd/staticcheck@v0.8.2 -tags integration,planted,invariants,torture,cpuprofile ./...
 
 vulnerabilities: ## look for known vulnerabilities in what the programs call; needs https://vuln.go.dev
-	go run golang.org/x/vuln/cmd/govulncheck@v1.9.0 ./...
+	go run golang.org/x/vuln/cmd/govulncheck@v1.11.0 ./...
 
 fuzz: ## fuzz every target for FUZZSECONDS (600)
 	bash .ci/fuzz $(FUZZSECONDS)
@@ -75,7 +75,7 @@ ratios: build ## measure the ratios to Redis in docs/performance.md, and write t
 	bash .ci/performance --ratios "$(OLDER)"
 
 more-nodes: build ## print what 3, 5 and 9 nodes do with the same CPU for each, beside NATS JetStream (25 minutes, Linux, Docker)
-	CGO_ENABLED=0 GOBIN=$(CURDIR)/bin go install github.com/nats-io/nats-server/v2@v2.15.3
+	CGO_ENABLED=0 GOBIN=$(CURDIR)/bin go install github.com/nats-io/nats-server/v2@v2.15.4
 	go run -C bench/nodes . $(OPTIONS)
 
 against-libraries: build ## print how fast the packages are against asynq, Sidekiq, node-redis, Celery and Laravel on Redis, and tasks against jobs, with delays of 1 ms, 5 ms and none (25 minutes, Linux)
