@@ -70,7 +70,7 @@ func (v *salvager) findReason() error {
 
 // assess finds out what can be read. It visits no batch.
 func assess(fs FS, dir string, now unit.Millis) (*salvager, error) {
-	v := &salvager{reader: reader{fs: fs, dir: dir}, report: &Salvage{Dir: dir}}
+	v := &salvager{fs: fs, dir: dir, report: &Salvage{Dir: dir}}
 	if err := v.findReason(); err != nil || v.report.Why == "" {
 		return v, err
 	}

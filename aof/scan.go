@@ -19,7 +19,7 @@ func Scan(fs FS, dir string, visit func(*Batch) error) (*Report, error) {
 
 // discover finds the AOF in a directory. It visits no batch.
 func discover(fs FS, dir string) (*discovery, error) {
-	v := &discovery{reader: reader{fs: fs, dir: dir}, report: &Report{Dir: dir}}
+	v := &discovery{fs: fs, dir: dir, report: &Report{Dir: dir}}
 	if err := v.readHeaders(); err != nil {
 		return v, err
 	}

@@ -177,7 +177,7 @@ const (
 )
 
 func (c *Client) newAddition(ctx context.Context, queue string, options []Option) *addition {
-	a := &addition{copying: copying{timeout: defaultTimeout}}
+	a := &addition{timeout: defaultTimeout}
 	for _, o := range options {
 		o(a)
 	}

@@ -80,7 +80,7 @@ func (c *Cluster) Meet(host string, port, busPort int) error {
 // addHandshake registers a handshake with a target.
 func (c *Cluster) addHandshake(t target, unlisted bool) (*handshake, error) {
 	now := c.now()
-	h := &handshake{Member: Member{ID: newID(), Host: t.host, Port: t.port, BusPort: t.bus, Handshake: true}, unlisted: unlisted,
+	h := &handshake{ID: newID(), Host: t.host, Port: t.port, BusPort: t.bus, Handshake: true, unlisted: unlisted,
 		nonce: newNonce(), began: now, until: now.Add(max(meetTimeMin, c.o.NodeTimeout())), tried: make(chan struct{}, 1)}
 	if ip, err := netip.ParseAddr(t.host); err == nil {
 		if err := c.checkAddress(ip); err != nil {

@@ -202,7 +202,7 @@ func TestSystemd(t *testing.T) {
 	check := strings.Replace(unit["ExecStart"], "disqo ", "disqo --configcheck ", 1)
 	require.Equal(t, check+"/bin/kill -HUP $MAINPID", unit["ExecReload"], "a reload checks first what a start would read")
 	var command []any
-	for _, word := range strings.Fields(unit["ExecStart"]) {
+	for word := range strings.FieldsSeq(unit["ExecStart"]) {
 		command = append(command, word)
 	}
 	conf, err := os.ReadFile("deploy/disqo.conf")

@@ -28,8 +28,7 @@ func (e closeError) Error() string { return fmt.Sprintf("the other node says: %.
 
 // isRefusal reports whether the error of a dial suggests that the peer's process is not at its address.
 func isRefusal(err error) bool {
-	var reason closeError
-	if errors.As(err, &reason) { // the texts are those of checkPeer, in all released versions
+	if reason, ok := errors.AsType[closeError](err); ok { // the texts are those of checkPeer, in all released versions
 		return strings.HasPrefix(string(reason), "it looks for node ") || reason == "this node met itself"
 	}
 	return errno.Is(err, syscall.ECONNREFUSED) || errors.As(err, &otherNodeError{})

@@ -46,7 +46,7 @@ func TestRightsFollowSelectInMulti(t *testing.T) {
 	} {
 		c := srv.Dial(t)
 		require.Equal(t, ok+ok+ok, c.Do("AUTH", "u", "pw")+c.Do("SELECT", row.before)+c.Do("MULTI"))
-		for _, db := range strings.Fields(row.selects) {
+		for db := range strings.FieldsSeq(row.selects) {
 			require.Equal(t, queued, c.Do("SELECT", db))
 		}
 		if !row.allowed {

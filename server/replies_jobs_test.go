@@ -279,13 +279,13 @@ func TestInfoFieldsAreNumbers(t *testing.T) {
 		c.Job("q", strings.Repeat("x", 3000))
 		text := decode(t, c.Do("INFO")).(string)
 		values := map[string]string{}
-		for _, line := range strings.Split(text, "\r\n") {
+		for line := range strings.SplitSeq(text, "\r\n") {
 			if key, value, found := strings.Cut(line, ":"); found {
 				require.NotContains(t, values, key, "a key appears twice")
 				values[key] = value
 			}
 		}
-		for _, key := range strings.Fields(telegrafFields) {
+		for key := range strings.FieldsSeq(telegrafFields) {
 			require.Contains(t, values, key)
 			n, err := strconv.ParseFloat(values[key], 64)
 			require.NoError(t, err, key)
@@ -327,7 +327,7 @@ func TestInfoSections(t *testing.T) {
 		lines := strings.Split(part, "\r\n")
 		title, found := strings.CutPrefix(lines[0], "# ")
 		require.True(t, found, lines[0])
-		for _, key := range strings.Fields(infoFields[title]) {
+		for key := range strings.FieldsSeq(infoFields[title]) {
 			require.Regexp(t, `(?m)^`+key+`:`, part, "section %s", title)
 		}
 		alone := decode(t, c.Do("INFO", strings.ToUpper(title))).(string)

@@ -24,9 +24,9 @@ type temper struct {
 // that the test measures how long a reply takes. If nodes are replaced, jobs live longer than most nodes. Their RETRY
 // is not too short, because the holders of a queued job talk about it each time.
 var (
-	hasty   = temper{behavior: behavior{retry: time.Second, timeout: 500 * time.Millisecond}, add: 400 * time.Millisecond, copies: 3}
-	patient = temper{behavior: behavior{retry: 5 * time.Second, timeout: 5 * time.Second, careful: true, work: 2 * time.Second}, add: 4 * time.Second, copies: 1}
-	lasting = temper{behavior: behavior{retry: 5 * time.Second, timeout: 500 * time.Millisecond}, add: 400 * time.Millisecond, copies: 2, shelf: true}
+	hasty   = temper{retry: time.Second, timeout: 500 * time.Millisecond, add: 400 * time.Millisecond, copies: 3}
+	patient = temper{retry: 5 * time.Second, timeout: 5 * time.Second, careful: true, work: 2 * time.Second, add: 4 * time.Second, copies: 1}
+	lasting = temper{retry: 5 * time.Second, timeout: 500 * time.Millisecond, add: 400 * time.Millisecond, copies: 2, shelf: true}
 )
 
 // temperFor returns how clients behave during this kind of fault.

@@ -89,7 +89,7 @@ func (a *App) run(ctx context.Context, j *client.Job) error {
 	if t.timeLimit > 0 {
 		j.LimitTime(t.timeLimit)
 	}
-	ctx = context.WithValue(ctx, runKey{}, &running{Run: Run{Job: j, Counts: counts}, app: a})
+	ctx = context.WithValue(ctx, runKey{}, &running{Job: j, Counts: counts, app: a})
 	return through(ctx, a.OnRun, m, func(ctx context.Context) error { return t.run(ctx, m.Args) })
 }
 

@@ -64,7 +64,7 @@ func (a *App) newBatch(ctx context.Context, tasks []Call) (*batchState, error) {
 	if len(tasks) > MaxBatch {
 		return nil, fmt.Errorf("disqo: a batch takes at most %d tasks, not %d: let each task handle several items", MaxBatch, len(tasks))
 	}
-	state := &batchState{Counts: Counts{Total: len(tasks)}, Parts: []part{}, Waiting: []string{}}
+	state := &batchState{Total: len(tasks), Parts: []part{}, Waiting: []string{}}
 	for i, call := range tasks {
 		p, err := a.partOf(ctx, call)
 		if err != nil {

@@ -9,6 +9,7 @@ import (
 	"reflect"
 	"slices"
 	"unicode/utf8"
+	"uuid"
 
 	"github.com/disqo/disqo/client"
 	"github.com/disqo/disqo/client/internal/link"
@@ -115,7 +116,7 @@ func decodeValue[T any](encoded json.RawMessage) (value T, err error) {
 }
 
 // urlNamespace is the UUID of the namespace for URLs.
-var urlNamespace = []byte("\x6b\xa7\xb8\x11\x9d\xad\x11\xd1\x80\xb4\x00\xc0\x4f\xd4\x30\xc8")
+var urlNamespace = uuid.MustParse("6ba7b811-9dad-11d1-80b4-00c04fd430c8")
 
 // IdempotencyKey returns a UUID for a name that is the same in each delivery of the task's job, and in each language. Pass it to the service
 // that a step calls. It panics if ctx does not come from a running task.
@@ -124,8 +125,8 @@ func IdempotencyKey(ctx context.Context, name string) string {
 	if job == "" {
 		panic(stepError(name, errNoTask))
 	}
-	id := sha1.Sum(slices.Concat(urlNamespace, []byte("disqo:"+job+":"+name)))
+	id := sha1.Sum(slices.Concat(urlNamespace[:], []byte("disqo:"+job+":"+name)))
 	id[6] = id[6]&0x0f | 0x50 // the version
 	id[8] = id[8]&0x3f | 0x80 // the variant
-	return fmt.Sprintf("%x-%x-%x-%x-%x", id[:4], id[4:6], id[6:8], id[8:10], id[10:16])
+	return uuid.UUID(id[:16]).String()
 }

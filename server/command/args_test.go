@@ -68,7 +68,7 @@ func FuzzArgs(f *testing.F) {
 
 // split splits arbitrary bytes into words at line feeds.
 func split(raw []byte) (args [][]byte) {
-	for _, w := range strings.Split(strings.ReplaceAll(string(raw), "\r", ""), "\n") {
+	for w := range strings.SplitSeq(strings.ReplaceAll(string(raw), "\r", ""), "\n") {
 		args = append(args, []byte(w))
 	}
 	return args

@@ -14,7 +14,6 @@ import (
 	"github.com/disqo/disqo/server/internal/fault"
 	"github.com/disqo/disqo/server/resp"
 	"github.com/disqo/disqo/server/session"
-	"github.com/disqo/disqo/server/session/route"
 )
 
 // sentinelCommands are the commands of sentinel-port. Its clients may have sent no password at all, so none of these
@@ -46,7 +45,7 @@ func NewSentinel() (*session.Commands, error) {
 		if run == nil {
 			run = wrongPort
 		}
-		table[row.Name] = &session.Command{Run: run, Traits: route.Traits{StaysHere: true}} // the leader would run the command of the data port
+		table[row.Name] = &session.Command{Run: run, StaysHere: true} // the leader would run the command of the data port
 	}
 	commands, err := session.NewCommands(table, nil)
 	if err != nil {

@@ -89,8 +89,7 @@ func readDirectory(s string) (string, error) {
 	}
 	// The dot checks that the process may enter the directory, like chdir does.
 	if _, err = os.Stat(abs + string(filepath.Separator) + "."); err != nil {
-		var pathErr *os.PathError
-		if errors.As(err, &pathErr) {
+		if pathErr, ok := errors.AsType[*os.PathError](err); ok {
 			err = pathErr.Err
 		}
 		return "", err

@@ -42,7 +42,7 @@ func (g gateway) clients(w http.ResponseWriter, r *http.Request) {
 	list := []map[string]any{}
 	for line := range strings.Lines(string(text)) {
 		client := map[string]any{}
-		for _, pair := range strings.Fields(line) {
+		for pair := range strings.FieldsSeq(line) {
 			name, value, _ := strings.Cut(pair, "=")
 			if n, err := strconv.ParseInt(value, 10, 64); err == nil && name != "name" && name != "user" {
 				client[camelCase(name)] = n

@@ -107,8 +107,7 @@ func parseDuration(text string, limit time.Duration) (time.Duration, error) {
 // readBody reads the body of a request, at most limit bytes.
 func readBody(w http.ResponseWriter, r *http.Request, limit int64) ([]byte, error) {
 	b, err := io.ReadAll(http.MaxBytesReader(w, r.Body, limit))
-	var large *http.MaxBytesError
-	if errors.As(err, &large) {
+	if large, ok := errors.AsType[*http.MaxBytesError](err); ok {
 		return nil, &problem{http.StatusRequestEntityTooLarge, "ERR", fmt.Sprintf("the request exceeds %d bytes (%s)", large.Limit, limitSource(r, large.Limit))}
 	}
 	if refusal := Fault(""); errors.As(err, &refusal) {

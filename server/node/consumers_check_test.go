@@ -34,7 +34,7 @@ func TestLeaseAtASecondOwnerEndsWithItsConnection(t *testing.T) {
 		require.NoError(t, err)
 		c.Run(time.Second)
 
-		nack := &wire.Request{Command: wire.Command{Op: wire.OpNack, Delay: 200}, TakeOver: true, Jobs: []wire.Target{{ID: id}}}
+		nack := &wire.Request{Op: wire.OpNack, Delay: 200, TakeOver: true, Jobs: []wire.Target{{ID: id}}}
 		tally, _ := connected.OwnerCalls.Run(nack, nil, &shards.AOFPos{})
 		require.Equal(t, 1, tally.Sum)
 		c.Wire = nil

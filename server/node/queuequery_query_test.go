@@ -103,7 +103,7 @@ func TestQueryRepeatsALostQuestion(t *testing.T) {
 func TestFollowerLeavesListsToTheLeader(t *testing.T) {
 	t.Parallel()
 	c, leader, followers := nodetest.ElectedCluster(t)
-	_, _, err := leader.Queues.Push(&queueing.Push{Spec: model.Spec{Queue: []byte("q"), Side: model.Left, Retry: 300, Repl: 1}, Bodies: [][]byte{nil}}, &shards.AOFPos{})
+	_, _, err := leader.Queues.Push(&queueing.Push{Queue: []byte("q"), Side: model.Left, Retry: 300, Repl: 1, Bodies: [][]byte{nil}}, &shards.AOFPos{})
 	require.NoError(t, err)
 	for _, leader.Cut = range []bool{false, true} {
 		state, _ := finish(c, beginQuery(followers[0], queuequery.Read{Queue: "q"}), func() {})

@@ -210,7 +210,7 @@ func (calls *ownerCalls) finishAll() {
 // this node takes the removal and withholds it. To count the jobs for the reply, it asks the owners about those that it does not know.
 func (calls *ownerCalls) removeAndLook(o *wire.Request, done int) {
 	s := calls.s
-	look := &wire.Request{Command: wire.Command{Op: wire.OpLook}}
+	look := &wire.Request{Op: wire.OpLook}
 	places := map[jobid.ID]int{}
 	o.Jobs = slices.DeleteFunc(o.Jobs, calls.isRemoved)
 	for _, t := range o.Jobs {
@@ -239,7 +239,7 @@ func (calls *ownerCalls) isRemoved(t wire.Target) bool {
 	if token == 0 || s.atomic.isLocked() { // mustPostpone keeps a second command for a job out of the transaction lock
 		return withheld && token == 0
 	}
-	look := &wire.Request{Command: wire.Command{Op: wire.OpLook}, Jobs: []wire.Target{{ID: t.ID, Token: token}}}
+	look := &wire.Request{Op: wire.OpLook, Jobs: []wire.Target{{ID: t.ID, Token: token}}}
 	tally, e := s.Node.OwnerCalls.Run(look, s.wake, &s.Logged)
 	if e != nil {
 		e.Finish(&s.Logged)

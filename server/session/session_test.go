@@ -72,7 +72,7 @@ func (c *client) do(line string) string {
 }
 
 func words(line string) (args [][]byte) {
-	for _, w := range strings.Fields(line) {
+	for w := range strings.FieldsSeq(line) {
 		args = append(args, []byte(w))
 	}
 	return args

@@ -34,7 +34,7 @@ func TestBundleHasOnlyIDsOfSimilarMessages(t *testing.T) {
 	t.Parallel()
 	var messages []Message
 	for i := range bundleMessages {
-		messages = append(messages, &Queued{Location: Location{ID: jobid.ID{1, byte(i)}, Node: 2, Number: 3, Left: 4}})
+		messages = append(messages, &Queued{ID: jobid.ID{1, byte(i)}, Node: 2, Number: 3, Left: 4})
 	}
 	b, alone := bundleOf(t, messages)
 	require.Less(t, len(b.Buf), 26*bundleMessages)

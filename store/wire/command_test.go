@@ -10,7 +10,7 @@ import (
 )
 
 var (
-	someOrder = &Request{Round: 4, TakeOver: true, Command: Command{Op: OpNack, Delay: -1, Group: true, Priority: 5, Text: []byte{}, Body: []byte{}, TTL: 12},
+	someOrder = &Request{Round: 4, TakeOver: true, Op: OpNack, Delay: -1, Group: true, Priority: 5, Text: []byte{}, Body: []byte{}, TTL: 12,
 		Jobs: []Target{{ID: jobid.ID{1}, Token: 6}, {ID: jobid.ID{2}, Seq: 7, HasSeq: true, Lapsed: true, HasCopy: true}}}
 	someResults = &Results{Round: 8, Error: "ERR no",
 		Jobs: []Result{{Role: Owner, Value: 9}, {Role: Holder, Generation: 10, Number: 11, Serves: true, Expects: true, Unfit: true}, {Lapsed: true}}}
@@ -21,7 +21,7 @@ func TestCommandArrivesAsSent(t *testing.T) {
 	question, _, err := DecodeCommand(append(someOrder.Append(nil), "\x00of a later version"...))
 	require.NoError(t, err)
 	require.Equal(t, someOrder, question)
-	save := &Request{Command: Command{Op: OpWorking, Body: []byte("b"), SentAt: 13}}
+	save := &Request{Op: OpWorking, Body: []byte("b"), SentAt: 13}
 	question, _, err = DecodeCommand(save.Append(nil))
 	require.NoError(t, err)
 	require.Equal(t, save, question)
@@ -32,7 +32,7 @@ func TestCommandArrivesAsSent(t *testing.T) {
 
 func TestInvalidCommand(t *testing.T) {
 	t.Parallel()
-	invalid := [][]byte{(&Request{Command: Command{Op: numOps}}).Append(nil), (&Request{Command: Command{Delay: maxDelay + 1}}).Append(nil)}
+	invalid := [][]byte{(&Request{Op: numOps}).Append(nil), (&Request{Delay: maxDelay + 1}).Append(nil)}
 	for _, data := range [][]byte{someOrder.Append(nil), someResults.Append(nil)} {
 		for size := range data {
 			invalid = append(invalid, data[:size])

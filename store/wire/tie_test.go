@@ -9,7 +9,7 @@ import (
 )
 
 func TestLeaseCheck(t *testing.T) {
-	want := LeaseCheck{{ID: jobid.ID{1}, Token: 2, Tie: Tie{3, 4, 5}}, {ID: jobid.ID{6}, Token: 7, Tie: Tie{Consumer: 8}}}
+	want := LeaseCheck{{ID: jobid.ID{1}, Token: 2, Tie: Tie{3, 4, 5}}, {ID: jobid.ID{6}, Token: 7, Consumer: 8}}
 	data := want.Append(nil)
 	require.True(t, IsLeaseCheck(data))
 	got, err := DecodeLeaseCheck(append(data, "of a later version"...))

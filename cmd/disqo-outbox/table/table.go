@@ -43,7 +43,7 @@ func (t *Table) check(ctx context.Context) error {
 	}
 	_ = conn.Close() // it goes back to the session
 	absent := []Row{{ID: -1}}
-	if _, err := t.Read(ctx, []Entry{{Position: Position{ID: -1}}}); err != nil {
+	if _, err := t.Read(ctx, []Entry{{ID: -1}}); err != nil {
 		return err
 	}
 	if err := t.Delete(ctx, absent); err != nil {

@@ -5,8 +5,6 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
-
-	"github.com/disqo/disqo/cmd/disqo/client"
 )
 
 // silentServer returns a server that accepts connections but never replies.
@@ -15,5 +13,5 @@ func silentServer(t *testing.T) (net.Listener, *broker) {
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	require.NoError(t, err)
 	t.Cleanup(func() { _ = l.Close() })
-	return l, &broker{options: &options{Options: client.Options{Addr: l.Addr().String()}}}
+	return l, &broker{options: &options{Addr: l.Addr().String()}}
 }

@@ -10,7 +10,6 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/disqo/disqo/cmd/disqo/client"
 	"github.com/disqo/disqo/server/resp"
 	"github.com/disqo/disqo/server/tests/servertest"
 )
@@ -47,7 +46,7 @@ func testQueuesOfTheCluster(t *testing.T, scope string) {
 	require.Regexp(t, `\nfar 1 \S+ \S+ 0 0 1 \S+ out pause .*\nown 1 `, text)
 	require.NotContains(t, text, "incomplete")
 
-	b := &broker{options: &options{Options: client.Options{Addr: nodes[0].Addr}, nodeOnly: true}}
+	b := &broker{options: &options{Addr: nodes[0].Addr, nodeOnly: true}}
 	defer b.drop()
 	one, err := b.sample(t.Context())
 	require.NoError(t, err)

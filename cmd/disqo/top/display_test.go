@@ -44,7 +44,7 @@ func fullDisplay() *display {
 		}
 		return &sample{at: at, info: info, nodes: parseNodes(nodes, info), more: true, queues: queues}
 	}
-	p := &display{options: &options{Options: client.Options{Addr: client.DefaultAddr}, interval: time.Second}, by: byFailing}
+	p := &display{options: &options{Addr: client.DefaultAddr, interval: time.Second}, by: byFailing}
 	p.setSample(s(then, 0, 0))
 	p.setSample(s(then.Add(time.Second), 34567, 5))
 	return p
@@ -70,7 +70,7 @@ func TestDisplay(t *testing.T) {
 	script := fullDisplay()
 	script.by = byLength
 	script.forScript = true
-	loading := &display{options: &options{Options: client.Options{Addr: client.DefaultAddr}, interval: 2 * time.Second}, by: byIn}
+	loading := &display{options: &options{Addr: client.DefaultAddr, interval: 2 * time.Second}, by: byIn}
 	loading.setSample(&sample{info: map[string]string{"disqo_version": "0.1.0", "loading": "1", "loading_loaded_perc": "43", "aof_state": "loading"}})
 	for name, test := range map[string]struct {
 		*display

@@ -7,7 +7,6 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/disqo/disqo/cmd/disqo/client"
 	"github.com/disqo/disqo/server/tests/servertest"
 )
 
@@ -15,11 +14,11 @@ func TestOptions(t *testing.T) {
 	t.Parallel()
 	o, err := parse(nil)
 	require.NoError(t, err)
-	require.Equal(t, options{Options: client.Options{Addr: "127.0.0.1:7711", URL: o.URL}, interval: time.Second, color: o.color}, *o)
+	require.Equal(t, options{Addr: "127.0.0.1:7711", URL: o.URL, interval: time.Second, color: o.color}, *o)
 	o, err = parse([]string{"--interval", "2s", "[::1]:8000", "-n=5", "--password", "s3cret", "--once", "--user", "me"})
 	require.NoError(t, err)
 	require.Equal(t, options{
-		Options:  client.Options{Addr: "[::1]:8000", User: "me", Password: "s3cret", URL: o.URL},
+		Addr: "[::1]:8000", User: "me", Password: "s3cret", URL: o.URL,
 		interval: 2 * time.Second, once: true, rows: 5, color: o.color,
 	}, *o)
 }

@@ -30,9 +30,9 @@ func TestOrders(t *testing.T) {
 	t.Parallel()
 	list := func() []row {
 		return []row{
-			{queue: queue{name: "c", length: 1, dead: 3, failingSince: 9}, inRate: -1, outRate: 5},
-			{queue: queue{name: "a", length: 2, dead: 3}, outRate: 6},
-			{queue: queue{name: "b", length: 2}, inRate: 7, outRate: -1},
+			{name: "c", length: 1, dead: 3, failingSince: 9, inRate: -1, outRate: 5},
+			{name: "a", length: 2, dead: 3, outRate: 6},
+			{name: "b", length: 2, inRate: 7, outRate: -1},
 		}
 	}
 	for by, want := range map[order]string{byFailing: "cab", byLength: "abc", byIn: "bac", byOut: "acb", byDead: "acb", byName: "abc"} {

@@ -10,14 +10,13 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/disqo/disqo/cmd/disqo/client"
 	"github.com/disqo/disqo/server/tests/servertest"
 )
 
 // sampleOf connects to a broker and takes one sample.
 func sampleOf(t *testing.T, addr string) *sample {
 	t.Helper()
-	b := &broker{options: &options{Options: client.Options{Addr: addr}}}
+	b := &broker{options: &options{Addr: addr}}
 	defer b.drop()
 	s, err := b.sample(t.Context())
 	require.NoError(t, err)

@@ -100,8 +100,7 @@ func backupError(err error, path, dir string) error {
 
 // reason returns the error of the operating system, without the path.
 func reason(err error) error {
-	var call syscall.Errno
-	if errors.As(err, &call) {
+	if call, ok := errors.AsType[syscall.Errno](err); ok {
 		return call
 	}
 	return err

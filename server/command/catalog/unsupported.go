@@ -37,7 +37,7 @@ var insteadOf = map[string]string{}
 
 func init() {
 	for _, u := range unsupported {
-		for _, name := range strings.Fields(u.names) {
+		for name := range strings.FieldsSeq(u.names) {
 			insteadOf[name] = u.instead
 		}
 	}

@@ -18,9 +18,9 @@ func AckJob(s *session.Session, args [][]byte) {
 	}
 	switch {
 	case at >= len(args):
-		s.Owners.Change(&session.Change{Command: wire.Command{Op: wire.OpAck}, IDs: args[1:]})
+		s.Owners.Change(&session.Change{Op: wire.OpAck, IDs: args[1:]})
 	case arg.Is(args[at], "FAILED") && at == 2 && len(args) == 4:
-		s.Owners.Change(&session.Change{Command: wire.Command{Op: wire.OpAck, Failed: true, Text: args[3]}, IDs: args[1:2]})
+		s.Owners.Change(&session.Change{Op: wire.OpAck, Failed: true, Text: args[3], IDs: args[1:2]})
 	case arg.Is(args[at], "FAILED"):
 		s.Reply.Error("ERR FAILED belongs to one job, and takes one text: ACKJOB id FAILED reason")
 	case at != 2 || len(args) != 4:
@@ -33,7 +33,7 @@ func AckJob(s *session.Session, args [][]byte) {
 		if result == nil {
 			result = []byte{}
 		}
-		s.Owners.Change(&session.Change{Command: wire.Command{Op: wire.OpAck, Text: result}, IDs: args[1:2]})
+		s.Owners.Change(&session.Change{Op: wire.OpAck, Text: result, IDs: args[1:2]})
 	}
 }
 

@@ -45,7 +45,7 @@ func distinct(ids [][]byte) (once [][]byte) {
 // ForJobs returns a command that takes only ids, such as FASTACK.
 func ForJobs(op wire.Op) func(*session.Session, [][]byte) {
 	return func(s *session.Session, args [][]byte) {
-		s.Owners.Change(&session.Change{Command: wire.Command{Op: op}, IDs: args[1:]})
+		s.Owners.Change(&session.Change{Op: op, IDs: args[1:]})
 	}
 }
 
@@ -53,7 +53,7 @@ func ForJobs(op wire.Op) func(*session.Session, [][]byte) {
 func WithCluster(op wire.Op) func(*session.Session, [][]byte) {
 	return func(s *session.Session, args [][]byte) {
 		args, named := arg.CutScope(args)
-		s.Owners.Change(&session.Change{Command: wire.Command{Op: op}, IDs: args[1:], Scope: s.Scope(named)})
+		s.Owners.Change(&session.Change{Op: op, IDs: args[1:], Scope: s.Scope(named)})
 	}
 }
 

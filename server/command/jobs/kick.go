@@ -86,7 +86,7 @@ func Kick(s *session.Session, args [][]byte) {
 // kickAt kicks the dead jobs that some nodes hold, batch by batch and the oldest first. A job that dies again meanwhile is behind the
 // next batch, so it is not kicked twice.
 func (a *kickArgs) kickAt(s *session.Session, q *session.FanOut) (kicked int, err error) {
-	for page := (deadPage{Place: model.Place{Created: math.MinInt64}, More: true}); page.More && kicked < a.count; {
+	for page := (deadPage{Created: math.MinInt64, More: true}); page.More && kicked < a.count; {
 		if s.Stopping() {
 			return 0, withProgress(fault.ErrLeaving, kicked, "kicked")
 		}

@@ -13,7 +13,7 @@ import (
 // WORKING id[:token]
 // WORKING id:token [PROGRESS text] [BODY text]
 func Working(s *session.Session, args [][]byte) {
-	renewal := &session.Change{Command: wire.Command{Op: wire.OpWorking}, IDs: args[1:2]}
+	renewal := &session.Change{Op: wire.OpWorking, IDs: args[1:2]}
 	if len(args) == 2 {
 		s.Owners.Change(renewal)
 		return

@@ -54,7 +54,7 @@ func TestParseRefuses(t *testing.T) {
 }
 
 func words(line string) (args [][]byte) {
-	for _, w := range strings.Fields(line) {
+	for w := range strings.FieldsSeq(line) {
 		if w == `""` {
 			w = ""
 		}

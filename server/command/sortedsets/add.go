@@ -76,7 +76,7 @@ func ZAdd(s *session.Session, args [][]byte) { add(s, args, &adding{}) }
 
 // ZINCRBY set increment member
 func ZIncrBy(s *session.Session, args [][]byte) {
-	add(s, args, &adding{Scoring: model.Scoring{Increment: true}})
+	add(s, args, &adding{Increment: true})
 }
 
 func add(s *session.Session, args [][]byte, a *adding) {

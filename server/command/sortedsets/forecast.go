@@ -58,7 +58,7 @@ func followRemByRank(f *forecast.Forecast, args [][]byte) {
 }
 
 func followRemByScore(f *forecast.Forecast, args [][]byte) {
-	r := span{Selection: Selection{ByScore: true}}
+	r := span{ByScore: true}
 	if r.parse(args[2], args[3]) == nil {
 		var from, n int
 		_ = f.Node.Shards.ReadSet(args[1], func(set *store.SortedSet) { from, n = r.ranks(set) }) // the command reports a wrong type

@@ -37,10 +37,10 @@ func TestMatch(t *testing.T) {
 		"[*]":          {"*", "a"},
 		"news.[a-z]*!": {"news.a! news.art!", "news.! news.1!"},
 	} {
-		for _, name := range strings.Fields(names.yes) {
+		for name := range strings.FieldsSeq(names.yes) {
 			require.True(t, Match(pattern, name), "%s %s", pattern, name)
 		}
-		for _, name := range strings.Fields(names.no) {
+		for name := range strings.FieldsSeq(names.no) {
 			require.False(t, Match(pattern, name), "%s %s", pattern, name)
 		}
 	}

@@ -23,7 +23,7 @@ func TestLeaderGathersEachElementOnce(t *testing.T) {
 	c := nodetest.NewCluster(t, 4)
 	c.Run(10 * time.Second)
 	leader := c.Nodes[slices.IndexFunc(c.Nodes, func(m *nodetest.Node) bool { return m.Leader.Leads() })]
-	push := &queueing.Push{Spec: model.Spec{Queue: []byte("list"), Side: model.Right, Retry: 300}}
+	push := &queueing.Push{Queue: []byte("list"), Side: model.Right, Retry: 300}
 	push.Bodies = slices.Repeat([][]byte{make([]byte, nodetest.LargeBody)}, elements)
 	_, _, err := leader.Queues.Push(push, &shards.AOFPos{})
 	require.NoError(t, err)
@@ -61,7 +61,7 @@ func TestNewLeaderKnowsPastElements(t *testing.T) {
 			c := nodetest.NewCluster(t, 4)
 			c.Run(10 * time.Second)
 			push := func(m *nodetest.Node, triedAt unit.Millis) {
-				p := &queueing.Push{Spec: model.Spec{Queue: []byte("q"), Side: model.Right, Retry: 300}, Bodies: [][]byte{{1}}}
+				p := &queueing.Push{Queue: []byte("q"), Side: model.Right, Retry: 300, Bodies: [][]byte{{1}}}
 				p.Mark = &queueing.PushMark{TriedAt: triedAt}
 				_, _, err := m.Queues.Push(p, &shards.AOFPos{})
 				require.NoError(t, err)

@@ -17,8 +17,7 @@ func (ls *Lookups) FindKeyedJobs(keys []unique.Name) map[unique.Name]jobid.ID {
 	jobs := map[unique.Name]jobid.ID{}
 	deadline := ls.waits.DeadlineIn(lookupWait)
 	for i := 0; i < len(keys) && !deadline.Passed(); i++ {
-		var taken *model.Taken
-		if errors.As(ls.askForKey(keys[i], deadline), &taken) {
+		if taken, ok := errors.AsType[*model.Taken](ls.askForKey(keys[i], deadline)); ok {
 			jobs[keys[i]] = taken.ID
 		}
 	}

@@ -117,7 +117,7 @@ func (ls *Lookups) lookUp(id *jobid.ID, keep bool) (*lookup, error) {
 	alone := ls.peers.Size() == 1
 	switch {
 	case here && alone, here && !keep:
-		return &lookup{Found: Found{Queues: []string{queue}}}, nil
+		return &lookup{Queues: []string{queue}}, nil
 	case alone:
 		return &lookup{}, nil
 	}
@@ -150,7 +150,7 @@ func (t *state) open(id *jobid.ID) (*lookup, error) {
 	if t.byID == nil {
 		t.byID = map[jobid.ID]*lookup{}
 	}
-	l := &lookup{Found: Found{Open: true}, id: *id, settled: make(chan struct{})}
+	l := &lookup{Open: true, id: *id, settled: make(chan struct{})}
 	t.byID[*id] = l
 	return l, nil
 }

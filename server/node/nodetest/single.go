@@ -25,20 +25,20 @@ import (
 
 // RunHere runs a command for the node's copy of a job, and reports whether that has changed.
 func RunHere(n *node.Node, op wire.Op, id *jobid.ID, logged *shards.AOFPos) (bool, error) {
-	t, _ := n.OwnerCalls.Run(&wire.Request{Command: wire.Command{Op: op, Delay: -1}, TakeOver: true, Jobs: []wire.Target{{ID: *id}}}, nil, logged)
+	t, _ := n.OwnerCalls.Run(&wire.Request{Op: op, Delay: -1, TakeOver: true, Jobs: []wire.Target{{ID: *id}}}, nil, logged)
 	return t.Sum > 0, t.Err
 }
 
 // BuryHere buries a job at this node, whoever owns it, and reports whether the job has changed.
 func BuryHere(n *node.Node, id *jobid.ID, reason string) (bool, error) {
-	t, _ := n.OwnerCalls.Run(&wire.Request{Command: wire.Command{Op: wire.OpBury, Text: []byte(reason)}, TakeOver: true, Jobs: []wire.Target{{ID: *id}}}, nil, &shards.AOFPos{})
+	t, _ := n.OwnerCalls.Run(&wire.Request{Op: wire.OpBury, Text: []byte(reason), TakeOver: true, Jobs: []wire.Target{{ID: *id}}}, nil, &shards.AOFPos{})
 	return t.Sum > 0, t.Err
 }
 
 // Push pushes count elements of a size.
 func Push(n *node.Node, list string, count, size int) error {
 	bodies := slices.Repeat([][]byte{bytes.Repeat([]byte("x"), size)}, count)
-	_, _, err := n.Queues.Push(&queueing.Push{Spec: model.Spec{Queue: []byte(list), Side: model.Right, Retry: 300}, Bodies: bodies}, &shards.AOFPos{})
+	_, _, err := n.Queues.Push(&queueing.Push{Queue: []byte(list), Side: model.Right, Retry: 300, Bodies: bodies}, &shards.AOFPos{})
 	return err
 }
 

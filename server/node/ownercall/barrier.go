@@ -30,7 +30,7 @@ func (call *Call) stepBarrier() (over bool) {
 		call.barrier.sent = true
 		logged := call.calls.shards.Logged() // the updates wait for the AOF, and must not be overtaken
 		call.openRound(round.Question{To: call.askable(), Wait: barrierWait, Send: func(number uint64, to nodeset.Node) bool {
-			request := &wire.Request{Command: wire.Command{Op: wire.OpLook}, Round: number}
+			request := &wire.Request{Op: wire.OpLook, Round: number}
 			return call.calls.postCommand(to, request.Append, logged.Journal())
 		}})
 	}

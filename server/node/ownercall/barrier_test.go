@@ -22,7 +22,7 @@ func TestNoHolderSaysDeadAfterAKick(t *testing.T) {
 			return n.OwnerCalls.Barrier(func() {})
 		},
 		"KICKJOB": func(n *nodetest.Node, id jobid.ID) *ownercall.Call {
-			_, call := n.OwnerCalls.Run(&wire.Request{Command: wire.Command{Op: wire.OpKick}, Jobs: []wire.Target{{ID: id}}}, func() {}, &shards.AOFPos{})
+			_, call := n.OwnerCalls.Run(&wire.Request{Op: wire.OpKick, Jobs: []wire.Target{{ID: id}}}, func() {}, &shards.AOFPos{})
 			return call
 		},
 	} {

@@ -24,7 +24,7 @@ func TestRoundThatAsksAllChangesNothing(t *testing.T) {
 	c.Run(time.Second)
 	require.Equal(t, []jobid.ID{id}, owner.Fetch("q", 1))
 
-	_, call := c.Nodes[1].OwnerCalls.Run(&wire.Request{Command: wire.Command{Op: wire.OpNack, Delay: -1}, Jobs: []wire.Target{{ID: id}}}, func() {}, &shards.AOFPos{})
+	_, call := c.Nodes[1].OwnerCalls.Run(&wire.Request{Op: wire.OpNack, Delay: -1, Jobs: []wire.Target{{ID: id}}}, func() {}, &shards.AOFPos{})
 	call.ForgetHint() // it has no idea where the job is
 	require.False(t, call.Step(&shards.AOFPos{}))
 	c.Run(roundTrip)

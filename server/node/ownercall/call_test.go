@@ -29,7 +29,7 @@ func TestHolderWithMemoryKicksADeadJob(t *testing.T) {
 		c.Nodes[(roomy+1)%3].Shards.SetMaxMemory(1)
 		c.Nodes[(roomy+2)%3].Shards.SetMaxMemory(1)
 
-		_, call := c.Nodes[0].OwnerCalls.Run(&wire.Request{Command: wire.Command{Op: wire.OpKick}, Jobs: []wire.Target{{ID: id}}}, func() {}, &shards.AOFPos{})
+		_, call := c.Nodes[0].OwnerCalls.Run(&wire.Request{Op: wire.OpKick, Jobs: []wire.Target{{ID: id}}}, func() {}, &shards.AOFPos{})
 		for !call.Step(&shards.AOFPos{}) {
 			c.Run(100 * time.Millisecond)
 		}
@@ -51,7 +51,7 @@ func TestUnreachableJobDoesNotStopTheCommand(t *testing.T) {
 	owner.Cut = true
 	stranger := c.Nodes[slices.IndexFunc(c.Nodes, func(n *nodetest.Node) bool { return n.Shards.Sum((*store.Shard).Jobs) == 0 })]
 
-	nack := &wire.Request{Command: wire.Command{Op: wire.OpNack, Delay: -1}, Jobs: []wire.Target{{ID: single}, {ID: copied}}}
+	nack := &wire.Request{Op: wire.OpNack, Delay: -1, Jobs: []wire.Target{{ID: single}, {ID: copied}}}
 	_, call := stranger.OwnerCalls.Run(nack, func() {}, &shards.AOFPos{})
 	for !call.Step(&shards.AOFPos{}) {
 		c.Run(100 * time.Millisecond)
@@ -69,7 +69,7 @@ func TestNodeWithoutACopyReturnsHeldJobs(t *testing.T) {
 		held = append(held, wire.Target{ID: id})
 	}
 	require.Len(t, owner.Fetch("q", 2), 2)
-	owner.OwnerCalls.Run(&wire.Request{Command: wire.Command{Op: wire.OpNack, Delay: 60}, Jobs: held[:1]}, nil, &shards.AOFPos{})
+	owner.OwnerCalls.Run(&wire.Request{Op: wire.OpNack, Delay: 60, Jobs: held[:1]}, nil, &shards.AOFPos{})
 
 	c.Nodes[1].OwnerCalls.ReturnCrashed(held, "worker")
 	c.Run(time.Second)
@@ -82,7 +82,7 @@ func TestWorkingDoesNotDenyTheJobOfASilentNode(t *testing.T) {
 	c.Run(5 * time.Second)
 	n := c.Nodes[0]
 	owner := c.Nodes[1]
-	request := &wire.Request{Command: wire.Command{Op: wire.OpWorking}, Jobs: []wire.Target{{ID: owner.AddAlone("q")}}}
+	request := &wire.Request{Op: wire.OpWorking, Jobs: []wire.Target{{ID: owner.AddAlone("q")}}}
 	working := func(meanwhile func()) error {
 		_, call := n.OwnerCalls.Run(request, func() {}, &shards.AOFPos{})
 		for !call.Step(&shards.AOFPos{}) {

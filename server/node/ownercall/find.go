@@ -18,7 +18,7 @@ type Search = round.Round[*wire.Results]
 
 // AskForDetails sends the question of the Search with a number to a node, and reports whether the link has taken it. It locks no shard.
 func (cs *Calls) AskForDetails(number uint64, to nodeset.Node, ids ...jobid.ID) bool {
-	request := &wire.Request{Round: number, Command: wire.Command{Op: wire.OpLook}, Describe: true, Jobs: make([]wire.Target, len(ids))}
+	request := &wire.Request{Round: number, Op: wire.OpLook, Describe: true, Jobs: make([]wire.Target, len(ids))}
 	for i, id := range ids {
 		request.Jobs[i].ID = id
 	}

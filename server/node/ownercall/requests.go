@@ -95,7 +95,7 @@ func (cs *Calls) Run(o *wire.Request, wake func(), logged *shards.AOFPos) (t Tal
 			j.next = cs.peers.CreatorOf(&j.ID, v.Available())
 		}
 	}
-	call = &Call{Tally: Tally{Sum: t.Sum}, missed: t.Err, calls: &Calls{cs.state, cs.shards.Plain()}, command: o.Command, jobs: rest}
+	call = &Call{Sum: t.Sum, missed: t.Err, calls: &Calls{cs.state, cs.shards.Plain()}, command: o.Command, jobs: rest}
 	call.command.Text = bytes.Clone(o.Text)
 	if o.Body != nil {
 		call.command.Body = bytes.Clone(o.Body)

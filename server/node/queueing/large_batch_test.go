@@ -99,7 +99,7 @@ func TestSweepOfSortedSet(t *testing.T) {
 	names := numbers(0, length)
 	for _, run := range []model.Run{{Count: length}, {From: 100, Count: length - 300}} {
 		n, _ := nodetest.OpenNode(t, memfs.New(), persistence.Options{Policy: aof.No})
-		p := &queueing.Push{Spec: model.Spec{Queue: big, Side: model.Tail, Retry: 300, Sync: 1, Attributes: &wire.Attributes{Priority: wire.DefaultPriority}}}
+		p := &queueing.Push{Queue: big, Side: model.Tail, Retry: 300, Sync: 1, Attributes: &wire.Attributes{Priority: wire.DefaultPriority}}
 		var members []model.Member
 		for i := range length {
 			rank := i * 7919 % length

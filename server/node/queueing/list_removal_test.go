@@ -37,7 +37,7 @@ func numbers(from, to int) (list []string) {
 }
 
 func pushAll(n *node.Node, list []byte, bodies ...string) (length int, err error) {
-	p := &queueing.Push{Spec: model.Spec{Queue: list, Side: model.Right, Retry: 300, Sync: 1}}
+	p := &queueing.Push{Queue: list, Side: model.Right, Retry: 300, Sync: 1}
 	for _, body := range bodies {
 		p.Bodies = append(p.Bodies, []byte(body))
 	}

@@ -72,7 +72,7 @@ type wait struct {
 // Open begins a round, and sends its question.
 func Open[T any](t *Table, q Question) *Round[T] {
 	now := t.clock.Now()
-	r := &Round[T]{wait: wait{table: t, question: q, openedAt: now, deadline: clock.Never, repeatAt: clock.Never}}
+	r := &Round[T]{table: t, question: q, openedAt: now, deadline: clock.Never, repeatAt: clock.Never}
 	if q.Wait > 0 {
 		r.deadline = now + q.Wait
 	}

@@ -85,7 +85,7 @@ func (s *Scheduler) follow(stored settings.Schedule) (e *entry, restore, isNew b
 		if s.byName.Len() == 0 {
 			s.ahead = wall - s.node.Now()
 		}
-		e = &entry{state: state{Schedule: stored, parsed: p}, index: -1}
+		e = &entry{Schedule: stored, parsed: p, index: -1}
 		s.byName.Set(e.Name, e)
 		s.plan(e, wall, wall)
 		return e, false, true

@@ -77,7 +77,7 @@ const maxOrphanAcks = 100_000 // 200 bytes each
 func New(n Node, c clock.Clock, w *clock.Waits, alarm *clock.Alarm, p *peers.Peers, count int) *Shards {
 	ss := &Shards{state: &state{node: n, clock: c, waits: w, alarm: alarm, peers: p, HashShift: uint(16 - bits.TrailingZeros(uint(count)))}}
 	ss.plain = ss
-	ss.turns = turns{Load: peers.Load{Peers: p}, clock: c, alarm: alarm, lines: map[nodeset.Node]*line{}}
+	ss.turns = turns{Peers: p, clock: c, alarm: alarm, lines: map[nodeset.Node]*line{}}
 	ss.turns.due.Store(clock.Never)
 	ss.SetPolicy(model.Policy{})
 	ss.orphanAcks.SetMax(maxOrphanAcks)

@@ -62,7 +62,7 @@ type source struct {
 func (c *Cluster) source(id nodeset.ID) *source {
 	s := c.sources[id]
 	if s == nil {
-		s = &source{Member: Member{ID: id}, out: writer{send: func(payload []byte) { c.node.Send(id, payload) }}}
+		s = &source{ID: id, out: writer{send: func(payload []byte) { c.node.Send(id, payload) }}}
 		c.sources[id] = s
 	}
 	return s

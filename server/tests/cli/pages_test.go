@@ -28,7 +28,7 @@ func TestPages(t *testing.T) {
 	for _, page := range documents(t) {
 		text, err := os.ReadFile("../../../" + page)
 		require.NoError(t, err)
-		for _, section := range strings.Split(string(text), "\n## ") {
+		for section := range strings.SplitSeq(string(text), "\n## ") {
 			title, _, _ := strings.Cut(section, "\n")
 			blocks, err := pageBlocks(section)
 			require.NoError(t, err, page)

@@ -142,7 +142,7 @@ func (c *crew) workOnce(l *respconn.Conn, held bool) (alive bool) {
 
 // begin checks the order of a delivery, and decides its fate.
 func (c *crew) begin(queue, body string, token int64, held bool) delivery {
-	d := delivery{numberedJob: numberedJob{queue: queue}, token: token, from: time.Now().UnixMilli(), until: token + workerLease}
+	d := delivery{queue: queue, token: token, from: time.Now().UnixMilli(), until: token + workerLease}
 	group, n, _ := strings.Cut(body, "/")
 	d.group, _ = strconv.Atoi(group) // the test has written both
 	d.n, _ = strconv.Atoi(n)

@@ -246,10 +246,10 @@ func (p *project) remove() {
 		}
 		p.docker("rm", "-f", c.id)
 	}
-	for _, id := range strings.Fields(p.docker("network", "ls", "-q", "--filter", p.label())) {
+	for id := range strings.FieldsSeq(p.docker("network", "ls", "-q", "--filter", p.label())) {
 		p.docker("network", "rm", id)
 	}
-	for _, v := range strings.Fields(p.docker("volume", "ls", "-q", "--filter", p.label())) {
+	for v := range strings.FieldsSeq(p.docker("volume", "ls", "-q", "--filter", p.label())) {
 		p.volumes[v] = true
 	}
 	for v := range p.volumes {

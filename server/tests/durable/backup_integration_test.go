@@ -5,6 +5,7 @@ package durable
 import (
 	"context"
 	"fmt"
+	"maps"
 	"net"
 	"os"
 	"os/exec"
@@ -187,9 +188,7 @@ func (l *backupLoad) replies() map[string]bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	known := make(map[string]bool, len(l.acked))
-	for id, acked := range l.acked {
-		known[id] = acked
-	}
+	maps.Copy(known, l.acked)
 	return known
 }
 

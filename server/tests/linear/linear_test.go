@@ -75,7 +75,7 @@ func record(t *testing.T, nodes *servertest.Nodes, seed uint64) []porcupine.Oper
 	var wg sync.WaitGroup
 	for i := range clients {
 		wg.Go(func() {
-			r := &recorder{workload: workload{rng: rand.New(rand.NewPCG(seed, uint64(i))), client: i, sets: seed%2 == 1}, began: began}
+			r := &recorder{rng: rand.New(rand.NewPCG(seed, uint64(i))), client: i, sets: seed%2 == 1, began: began}
 			errs[i] = r.run(nodes)
 			histories[i] = r.history
 		})

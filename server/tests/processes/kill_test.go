@@ -30,7 +30,7 @@ func TestMoveIsAtomicInACluster(t *testing.T) {
 	for _, c := range s.c[1:] {
 		s.eventually("each element is in one list", func() bool {
 			found := map[string]int{}
-			for _, line := range strings.Split(c.Do("JSCAN", "BUSYLOOP", "STATE", "active", "STATE", "queued", "REPLY", "ALL"), "\r\n") {
+			for line := range strings.SplitSeq(c.Do("JSCAN", "BUSYLOOP", "STATE", "active", "STATE", "queued", "REPLY", "ALL"), "\r\n") {
 				if strings.HasPrefix(line, "element ") {
 					found[line]++
 				}

@@ -129,7 +129,7 @@ func same(key, want, got string) bool {
 // containsAll reports whether a list has all words of another one.
 func containsAll(list, words string) bool {
 	has := strings.Fields(strings.Trim(list, "[]"))
-	for _, word := range strings.Fields(strings.Trim(words, "[]")) {
+	for word := range strings.FieldsSeq(strings.Trim(words, "[]")) {
 		if !slices.Contains(has, word) {
 			return false
 		}

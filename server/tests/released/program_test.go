@@ -28,8 +28,7 @@ func run(t *testing.T, program string, args ...string) (out string, code int) {
 	cmd.Stderr = &both
 	cmd.Stdin = strings.NewReader("port 1 2\n")
 	err := cmd.Run()
-	var exit *exec.ExitError
-	if errors.As(err, &exit) {
+	if exit, ok := errors.AsType[*exec.ExitError](err); ok {
 		return both.String(), exit.ExitCode()
 	}
 	require.NoError(t, err)

@@ -361,7 +361,7 @@ func sections(t *testing.T, p *servertest.Process, seen *facts) {
 	fields("INFO", "all")
 	fields("CLUSTER", "INFO")
 	for _, words := range [][]string{{"CLIENT", "LIST"}, {"CLIENT", "INFO"}} {
-		for _, pair := range strings.Fields(servertest.Decode(t, c.Do(words...)).(string)) {
+		for pair := range strings.FieldsSeq(servertest.Decode(t, c.Do(words...)).(string)) {
 			key, _, _ := strings.Cut(pair, "=")
 			seen.note("yes", append(slices.Clone(words), key)...)
 		}

@@ -95,7 +95,7 @@ func (q *limitedQueue) add(c *caller, count int, arg uint64, next func()) {
 
 func (q *limitedQueue) addTo(c *caller, group string, next func()) {
 	s := q.s
-	j := &limitedJob{element: element{pushedAt: s.now}, body: fmt.Sprint(q.name, "-", len(q.jobs)), group: group}
+	j := &limitedJob{pushedAt: s.now, body: fmt.Sprint(q.name, "-", len(q.jobs)), group: group}
 	q.jobs = append(q.jobs, j)
 	s.clients.byBody[j.body] = &j.element
 	before := s.leaderOf(c.p).tenure()

@@ -35,7 +35,7 @@ func TestEachCommandHasAGenerator(t *testing.T) {
 		}
 	}
 	delete(missing, use{"SCHEDULE", "ADDJOB"})                                        // its usage only refers to that command
-	for _, word := range strings.Fields(strings.Join(editDelays, " ") + " REPLACE") { // replace.go draws these
+	for word := range strings.FieldsSeq(strings.Join(editDelays, " ") + " REPLACE") { // replace.go draws these
 		delete(missing, use{"ADDJOB", word})
 	}
 	require.Empty(t, unknown, "the catalog lacks these")

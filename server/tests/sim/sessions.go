@@ -149,7 +149,7 @@ type forwardedSession struct {
 }
 
 func (p *proc) acceptForwarded(stream *forward.Stream) (wake func()) {
-	g := &forwardedSession{routine: routine{p: p, life: p.boot}}
+	g := &forwardedSession{p: p, life: p.boot}
 	g.s = session.NewForwarded(p.broker, p.commands, stream, g.wake)
 	g.work = func() {
 		g.s.Work()
@@ -188,7 +188,7 @@ type conn struct {
 
 // connect returns a new connection. The process must run.
 func (p *proc) connect() *conn {
-	c := &conn{routine: routine{p: p, life: p.boot}}
+	c := &conn{p: p, life: p.boot}
 	c.work = c.run
 	c.client.OnWake(c.wake, nil)
 	c.s.Init(p.broker, p.commands, &c.client, c.wake)

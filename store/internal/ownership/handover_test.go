@@ -9,7 +9,7 @@ import (
 // Otherwise each 256th handover would not be repeated if its link breaks.
 func TestEachHandoverAwaitsItsReceiver(t *testing.T) {
 	t.Parallel()
-	d := Decision{Node: Node{Now: now, Chance: &luck{}}, Job: Job{Retry: retry}}
+	d := Decision{Now: now, Chance: &luck{}, Retry: retry}
 	for range 600 {
 		before := d.Handovers()
 		d.HandOver(1)

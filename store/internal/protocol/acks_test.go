@@ -26,7 +26,7 @@ func TestOrphanAckIsKeptIfCopyIsRefused(t *testing.T) {
 	n.S.Table.Limits().Queues = noQuota{}
 	job := m.Nodes[0].Get(id)
 	n.Apply(func(s *protocol.Shard) {
-		require.Error(t, s.Receive(m.Now, 1, wire.Wrap(&wire.ReplJob{Copy: wire.Copy{ID: id, Holders: nodeset.Of(0, 1), Job: job.ToWire(m.Now)}}), &n.Fx))
+		require.Error(t, s.Receive(m.Now, 1, wire.Wrap(&wire.ReplJob{ID: id, Holders: nodeset.Of(0, 1), Job: job.ToWire(m.Now)}), &n.Fx))
 	})
 	_, ok := n.S.OrphanAck(&id)
 	require.True(t, ok)
@@ -351,7 +351,7 @@ func TestFastAckOfDeadJobIsRemembered(t *testing.T) {
 	m.Pass(5)
 	n.Apply(func(s *protocol.Shard) {
 		require.True(t, s.FastAck(m.Now, &id, &n.Fx))
-		r, _, err := s.Run(m.Now, &wire.Request{Command: wire.Command{Op: wire.OpLook}}, &wire.Target{ID: id}, nil, &n.Fx)
+		r, _, err := s.Run(m.Now, &wire.Request{Op: wire.OpLook}, &wire.Target{ID: id}, nil, &n.Fx)
 		require.NoError(t, err)
 		require.Equal(t, wire.Result{Role: wire.Owner}, r)
 	})

@@ -32,7 +32,7 @@ func TestLargeTablesGoInSteps(t *testing.T) {
 	require.NoError(t, storetest.ErrorOf(l.S.Fetch(l.Now, []byte("q"), model.FetchOptions{Token: true}, count, &l.Fx, func(*model.Job) bool { return true })))
 	l.SaveRecords()
 	sent := map[wire.Kind]int{}
-	for steps := 0; steps < 2*count/named.StepSize-1; steps++ {
+	for range 2*count/named.StepSize - 1 {
 		l.Fx.Outbox.Reset()
 		l.S.Relink(l.Now, nodeset.Of(1))
 		require.True(t, l.S.CatchUp(l.Now, &l.Fx))

@@ -76,7 +76,7 @@ func TestOnlyReasonsCostMemory(t *testing.T) {
 	id := r.Add(r.Spec("q", "b"))
 	r.Fetch("q", 1)
 	used := r.S.Table.Used()
-	require.True(t, r.Nack(id, &protocol.Refusal{Delay: -1, Blame: protocol.Blame{Worker: "w1"}}))
+	require.True(t, r.Nack(id, &protocol.Refusal{Delay: -1, Worker: "w1"}))
 	require.Equal(t, used, r.S.Table.Used())
 }
 
@@ -157,7 +157,7 @@ func TestTraceFollowsAJobThatGoesBack(t *testing.T) {
 	require.Empty(t, first.Fetch("q", 1))
 	second.Apply(func(s *protocol.Shard) {
 		protocol.HandOver(s, m.Now, s.Table.Handle(&id), second.NumberOf(0), &second.Fx)
-		protocol.OnLastFailure(s, second.NumberOf(0), &wire.LastFailure{ID: id, Failure: wire.Failure{At: m.Now, Crashes: 1}}, &second.Fx)
+		protocol.OnLastFailure(s, second.NumberOf(0), &wire.LastFailure{ID: id, At: m.Now, Crashes: 1}, &second.Fx)
 	})
 	m.Pass(5)
 	j := first.Get(id)

@@ -131,7 +131,7 @@ func TestLaterBodyWinsAfterAPartition(t *testing.T) {
 
 // save runs WORKING BODY at a node, which takes the job over if it does not own it. sentAt is 0 for a client of that node.
 func save(n *storetest.Node, id jobid.ID, token int64, body string, sentAt unit.Millis) {
-	request := &wire.Request{Command: wire.Command{Op: wire.OpWorking, Body: []byte(body), SentAt: sentAt}, TakeOver: true}
+	request := &wire.Request{Op: wire.OpWorking, Body: []byte(body), SentAt: sentAt, TakeOver: true}
 	n.Apply(func(s *protocol.Shard) {
 		r, _, err := s.Run(n.Mesh.Now, request, &wire.Target{ID: id, Token: token}, nil, &n.Fx)
 		require.NoError(n.T, err)

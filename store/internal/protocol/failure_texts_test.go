@@ -122,7 +122,7 @@ func TestExpiryKeepsTheLastErrorAndNeedsNoMemory(t *testing.T) {
 		spec.TTL = 3
 		id := r.Add(spec)
 		r.Fetch("q", 1)
-		require.True(t, r.Nack(id, &protocol.Refusal{Delay: -1, Blame: protocol.Blame{Reason: []byte(reason)}}))
+		require.True(t, r.Nack(id, &protocol.Refusal{Delay: -1, Reason: []byte(reason)}))
 		used := r.S.Table.Usage().Jobs
 		r.Pass(3)
 		j := r.Get(id)

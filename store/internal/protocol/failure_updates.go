@@ -117,7 +117,7 @@ func (s *Shard) onUpdate(now unit.Millis, from nodeset.Node, m *wire.Update, fx 
 	h := s.Table.Handle(&m.ID)
 	switch {
 	case h == 0:
-		s.send(nodeset.Of(from), &wire.GotUpdate{Update: wire.Update{ID: m.ID}}, fx)
+		s.send(nodeset.Of(from), &wire.GotUpdate{ID: m.ID}, fx)
 	case s.Table.Slot(h).State() == jobstate.Acked:
 		s.answerAcked(now, h, nodeset.Of(from), from, fx)
 	default:

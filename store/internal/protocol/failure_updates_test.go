@@ -29,7 +29,7 @@ func TestDeathReachesAllHolders(t *testing.T) {
 		require.EqualValues(t, 1, m.Attributes(id, k).Tries, k)
 	}
 	require.Equal(t, []string{"b"}, n.Fetch("q", 1))
-	require.True(t, n.Nack(id, &protocol.Refusal{Delay: -1, Blame: protocol.Blame{Reason: []byte("full")}}))
+	require.True(t, n.Nack(id, &protocol.Refusal{Delay: -1, Reason: []byte("full")}))
 	m.Pass(10)
 	require.Equal(t, allDead, m.States(id))
 	for k := range 3 {

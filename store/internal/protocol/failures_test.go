@@ -37,7 +37,7 @@ func TestFreeNack(t *testing.T) {
 		}
 		require.Len(t, r.Fetch("q", 2), 2)
 		for _, id := range []jobid.ID{limited, plain} {
-			require.True(t, r.Nack(id, &protocol.Refusal{Delay: 20, Free: true, Blame: protocol.Blame{Reason: []byte("busy")}}))
+			require.True(t, r.Nack(id, &protocol.Refusal{Delay: 20, Free: true, Reason: []byte("busy")}))
 			require.Equal(t, model.Active, r.Get(id).State)
 			require.False(t, r.Nack(id, &protocol.Refusal{Delay: -1, Free: true}), "it waits")
 		}
@@ -58,7 +58,7 @@ func TestMaxTries(t *testing.T) {
 	r := storetest.NewShard(t)
 	id := addWithMaxTries(r, "x", 3, 0, 0)
 	r.Fetch("q", 1)
-	require.True(t, r.Nack(id, &protocol.Refusal{Delay: -1, Blame: protocol.Blame{Reason: []byte("no route")}}))
+	require.True(t, r.Nack(id, &protocol.Refusal{Delay: -1, Reason: []byte("no route")}))
 	require.EqualValues(t, 1, r.Get(id).Attributes.Tries)
 	r.Fetch("q", 1)
 	j := r.Get(id)

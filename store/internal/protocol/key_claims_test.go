@@ -26,8 +26,7 @@ func TestUniqueJob(t *testing.T) {
 		sp.For = stays
 		_, err := r.S.Add(r.Now, sp, &r.Fx)
 		r.Check()
-		var taken *model.Taken
-		if errors.As(err, &taken) {
+		if taken, ok := errors.AsType[*model.Taken](err); ok {
 			return taken.ID, false
 		}
 		require.NoError(t, err)
@@ -99,7 +98,7 @@ func TestUniqueInCluster(t *testing.T) {
 // long the messages take, and also if another producer asked that node for the key before.
 func TestUniqueAfterAnEndElsewhere(t *testing.T) {
 	t.Parallel()
-	for seed := 0; seed < 2400; seed += storetest.Stride {
+	for seed := range 2400 {
 		m := storetest.NewMesh(t, 4)
 		m.Rnd = rand.New(rand.NewPCG(uint64(seed), 1))
 		m.ExtraDelay = map[[2]int]unit.Millis{}

@@ -432,7 +432,7 @@ func TestLateCommandAfterItHasRunElsewhere(t *testing.T) {
 		require.Len(t, owner.Fetch("q", 1), 1)
 		first := wire.Target{ID: id, Seq: owner.Get(id).DeliverySeq, HasSeq: true}
 		nack := func(n *storetest.Node, target wire.Target) (r wire.Result) {
-			order := &wire.Request{Command: wire.Command{Op: wire.OpNack, Delay: delay}, TakeOver: n == other}
+			order := &wire.Request{Op: wire.OpNack, Delay: delay, TakeOver: n == other}
 			n.Apply(func(s *protocol.Shard) { r, _, _ = s.Run(m.Now, order, &target, nil, &n.Fx) })
 			return r
 		}

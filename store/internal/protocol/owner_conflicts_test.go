@@ -55,7 +55,7 @@ func TestDroppedLocationIsAskedForAgain(t *testing.T) {
 	n := m.Nodes[0]
 	other, _ := storetest.MeshIndex{Mesh: m, Self: 0}.Number(m.Nodes[1].ID)
 	n.Apply(func(s *protocol.Shard) {
-		s.Refuse(m.Now, other, &wire.Queued{Location: wire.Location{ID: id, Node: other}}, &n.Fx)
+		s.Refuse(m.Now, other, &wire.Queued{ID: id, Node: other}, &n.Fx)
 	})
 	require.Equal(t, nodeset.Of(other), n.S.Missed())
 }
@@ -191,7 +191,7 @@ func TestOldAnswerDoesNotEndDeferral(t *testing.T) {
 	}
 	loser.Apply(func(s *protocol.Shard) {
 		_ = s.Receive(m.Now, winner, wire.Wrap(&wire.WillQueue{ID: id, Number: 9}), &loser.Fx)
-		_ = s.Receive(m.Now, winner, wire.Wrap(&wire.Queued{Location: wire.Location{ID: id, Node: gone, Number: 9, Left: 1}}), &loser.Fx)
+		_ = s.Receive(m.Now, winner, wire.Wrap(&wire.Queued{ID: id, Node: gone, Number: 9, Left: 1}), &loser.Fx)
 	})
 	m.Pass(2*ownership.AskAllBefore + 100)
 	require.Equal(t, "active", m.States(id)[loser.Num])

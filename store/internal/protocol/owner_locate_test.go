@@ -95,7 +95,7 @@ func TestLocatingAfterAFailedHandOver(t *testing.T) {
 	giver, _ := index.Number(m.Nodes[0].ID)
 	taker, _ := index.Number(m.Nodes[2].ID)
 	holder.Apply(func(s *protocol.Shard) {
-		require.NoError(t, s.Receive(m.Now, giver, wire.Wrap(&wire.Queued{Location: wire.Location{ID: ids[0], Node: taker, Number: 9, Left: 300_000}}), &holder.Fx))
+		require.NoError(t, s.Receive(m.Now, giver, wire.Wrap(&wire.Queued{ID: ids[0], Node: taker, Number: 9, Left: 300_000}), &holder.Fx))
 	})
 	m.Run(1000)
 	storetest.RestartFromLog(m.Nodes[0], model.Trust{Complete: true, Peers: true}, logs[0]...)

@@ -374,7 +374,7 @@ func TestOldLeaseDoesNotProlongABackOff(t *testing.T) {
 	m, id := backingOff(t)
 	owner := m.Nodes[0]
 	m.Pass(9900)
-	old := &wire.Leased{Location: wire.Location{ID: id, Node: owner.NumberOf(1), Left: 900_000}}
+	old := &wire.Leased{ID: id, Node: owner.NumberOf(1), Left: 900_000}
 	owner.Apply(func(s *protocol.Shard) { require.NoError(t, s.Receive(m.Now, old.Node, wire.Wrap(old), &owner.Fx)) })
 	m.Pass(200)
 	require.Equal(t, "queued", m.States(id)[0])
@@ -388,7 +388,7 @@ func TestLateConsumerKeepsWorking(t *testing.T) {
 	m.Pass(10_100)
 	for range 2 {
 		owner.Apply(func(s *protocol.Shard) {
-			r, _, err := s.Run(m.Now, &wire.Request{Command: wire.Command{Op: wire.OpWorking}}, &wire.Target{ID: id, Lapsed: true}, nil, &owner.Fx)
+			r, _, err := s.Run(m.Now, &wire.Request{Op: wire.OpWorking}, &wire.Target{ID: id, Lapsed: true}, nil, &owner.Fx)
 			require.NoError(t, err)
 			require.EqualValues(t, 1000, r.Value)
 		})

@@ -104,7 +104,7 @@ func TestRivalsWithDifferentNumbers(t *testing.T) {
 	for _, first := range []int{1, 2} {
 		m, id := jobInState(t, jobstate.Queued)
 		informed := m.Nodes[first]
-		receiveFrom(informed, 0, &wire.Queued{Location: wire.Location{ID: id, Node: informed.NumberOf(0), Number: 5, Left: 60_000}})
+		receiveFrom(informed, 0, &wire.Queued{ID: id, Node: informed.NumberOf(0), Number: 5, Left: 60_000})
 		m.Nodes[0].Start()
 		m.UpdateViews()
 		takeOverNow(informed, id)
@@ -147,7 +147,7 @@ func TestSuccessorCountsOnFromTheLatestNumber(t *testing.T) {
 	id, _ := m.Nodes[0].Add(m.Spec("q", "job", 4, 4, 60))
 	m.Pass(10)
 	informed := m.Nodes[3]
-	receiveFrom(informed, 0, &wire.Queued{Location: wire.Location{ID: id, Node: informed.NumberOf(0), Number: 10, Left: 60_000}})
+	receiveFrom(informed, 0, &wire.Queued{ID: id, Node: informed.NumberOf(0), Number: 10, Left: 60_000})
 	m.Fail(0)
 	m.CopiesAt(id, 3).OnSetAside() // so it believes any new owner
 	takeOverNow(m.Nodes[1], id)

@@ -343,7 +343,7 @@ func TestOutdatedLocationDoesNotEndATakeover(t *testing.T) {
 	m.Nodes[0].Start()
 	m.UpdateViews()
 	n := m.Nodes[1]
-	outdated := &wire.Queued{Location: wire.Location{ID: id, Node: n.NumberOf(0), Number: m.CopiesAt(id, 1).Number() + 1, Left: 300_000}}
+	outdated := &wire.Queued{ID: id, Node: n.NumberOf(0), Number: m.CopiesAt(id, 1).Number() + 1, Left: 300_000}
 	n.Apply(func(s *protocol.Shard) {
 		require.NoError(t, s.Receive(m.Now, n.NumberOf(0), wire.Wrap(&wire.Dropped{ID: id, Asked: true}), &n.Fx))
 		require.NoError(t, s.Receive(m.Now, n.NumberOf(2), wire.Wrap(outdated), &n.Fx))
@@ -397,7 +397,7 @@ func TestTakeoverOvertakesHandover(t *testing.T) {
 	holder := m.Nodes[3-taker]
 	m.ExtraDelay = map[[2]int]unit.Millis{{0, taker}: 2000}
 	m.MoveJob("q", 0, taker)
-	moved := &wire.Queued{Location: wire.Location{ID: id, Node: holder.NumberOf(taker), Number: m.CopiesAt(id, 0).Number(), Left: 300_000}}
+	moved := &wire.Queued{ID: id, Node: holder.NumberOf(taker), Number: m.CopiesAt(id, 0).Number(), Left: 300_000}
 	holder.Apply(func(s *protocol.Shard) {
 		require.NoError(t, s.Receive(m.Now, holder.NumberOf(0), wire.Wrap(moved), &holder.Fx))
 	})

@@ -125,7 +125,7 @@ func TestLeaseThatEndedElsewhereIsLogged(t *testing.T) {
 	m.Pass(200)
 	records := storetest.LogSnapshot(n)
 	storetest.RestartFromLog(n, model.Trust{Complete: true, Peers: true}, records...)
-	queued := &wire.Queued{Location: wire.Location{ID: id, Node: n.NumberOf(other.Num), Number: 20, Left: 300_000}, ByClient: true}
+	queued := &wire.Queued{ID: id, Node: n.NumberOf(other.Num), Number: 20, Left: 300_000, ByClient: true}
 	var fx model.Effects
 	protocol.OnQueued(n.S, m.Now, n.NumberOf(other.Num), queued, &fx)
 	require.Len(t, fx.Journal.Ends, 1)

@@ -26,9 +26,9 @@ func TestOldAnnouncementIsIgnored(t *testing.T) {
 	say := func(from nodeset.Node, message wire.Message) {
 		n.Apply(func(s *protocol.Shard) { _ = s.Receive(m.Now, from, wire.Wrap(message), &n.Fx) })
 	}
-	say(1, &wire.Leased{Location: wire.Location{ID: id, Node: 1, Number: 9, Left: 3000}}) // from node 0 itself
+	say(1, &wire.Leased{ID: id, Node: 1, Number: 9, Left: 3000}) // from node 0 itself
 	require.Equal(t, ownership.OnLease, c.Location())
-	say(2, &wire.Queued{Location: wire.Location{ID: id, Node: 1, Number: 8, Left: 20_000}}) // an older announcement, from node 2
+	say(2, &wire.Queued{ID: id, Node: 1, Number: 8, Left: 20_000}) // an older announcement, from node 2
 	require.Equal(t, ownership.OnLease, c.Location())
 	require.LessOrEqual(t, c.Until(), m.Now+3000)
 }
@@ -49,7 +49,7 @@ func TestOwnAnnouncementsHaveHigherNumbers(t *testing.T) {
 	m.Partition([]int{0}, []int{2})
 	m.Nodes[0].Apply(func(s *protocol.Shard) { s.Queues.Dequeue(m.Now, &id, &m.Nodes[0].Fx) })
 	queuedElsewhere := func(s *protocol.Shard) { // node 2 says that it has the job queued
-		_ = s.Receive(m.Now, 2, wire.Wrap(&wire.Queued{Location: wire.Location{ID: id, Node: 2, Number: 1, Left: 10_000}, ByClient: true}), &m.Nodes[0].Fx)
+		_ = s.Receive(m.Now, 2, wire.Wrap(&wire.Queued{ID: id, Node: 2, Number: 1, Left: 10_000, ByClient: true}), &m.Nodes[0].Fx)
 	}
 	m.Nodes[0].Apply(queuedElsewhere)
 	m.Nodes[0].Apply(func(s *protocol.Shard) { _, _ = s.WorkingOn(m.Now, &id, 0, &m.Nodes[0].Fx) })
@@ -216,7 +216,7 @@ func TestJobGivenAwayAfterRestart(t *testing.T) {
 // is lost.
 func TestAnswerWithALowNumber(t *testing.T) {
 	t.Parallel()
-	for try := 0; try < 40; try += storetest.Stride {
+	for try := range 40 {
 		m := storetest.NewMesh(t, 3)
 		for range try {
 			m.Nodes[0].NewID("q", false)

@@ -77,7 +77,7 @@ func TestTakeoverCountsNoTryThatTheOwnerHasCounted(t *testing.T) {
 	id := m.AddWithMaxTries(0, 2, 0)
 	run := func(n *storetest.Node, op wire.Op) {
 		n.Apply(func(s *protocol.Shard) {
-			r, _, err := s.Run(m.Now, &wire.Request{Command: wire.Command{Op: op, Delay: -1}, TakeOver: true}, &wire.Target{ID: id}, nil, &n.Fx)
+			r, _, err := s.Run(m.Now, &wire.Request{Op: op, Delay: -1, TakeOver: true}, &wire.Target{ID: id}, nil, &n.Fx)
 			require.NoError(t, err)
 			require.NotZero(t, r.Value)
 		})

@@ -190,7 +190,7 @@ func (n *node) deleteFunc(del func(Entry) bool) {
 	for i := range n.children {
 		n.children[i].deleteFunc(del)
 	}
-	for i := len(n.children) - 1; i >= 0; i-- {
+	for i := range slices.Backward(n.children) {
 		n.mend(i)
 	}
 	n.size = n.sizeBefore(len(n.children))

@@ -160,8 +160,8 @@ func ShardWithAllStates(t testing.TB) (*Shard, []jobid.ID) {
 		job := wire.Job{Queue: "q", Body: []byte("x"), Repl: 2, Retry: retry, Created: 1, TTLLeft: 1e6}
 		held := r.ID("q", retry == 0)
 		given := r.ID("q", retry == 0)
-		say(3, &wire.ReplJob{Copy: wire.Copy{ID: held, Holders: nodeset.Of(0, 3), Job: job}})
-		say(3, &wire.YourJob{Copy: wire.Copy{ID: given, Holders: nodeset.Of(0, 3), Job: job}, Handover: 1})
+		say(3, &wire.ReplJob{ID: held, Holders: nodeset.Of(0, 3), Job: job})
+		say(3, &wire.YourJob{ID: given, Holders: nodeset.Of(0, 3), Job: job, Handover: 1})
 		ids = append(ids, held, given)
 	}
 	orphan := r.ID("q", false)

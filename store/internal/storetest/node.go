@@ -64,8 +64,7 @@ func (n *Node) AddUnique(sp *model.Spec) func() jobid.ID {
 			require.True(n.T, ended, "the producer still waits")
 			err = answer
 		}
-		var taken *model.Taken
-		if errors.As(err, &taken) {
+		if taken, ok := errors.AsType[*model.Taken](err); ok {
 			return taken.ID
 		}
 		require.NoError(n.T, err)

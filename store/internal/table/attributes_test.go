@@ -60,7 +60,7 @@ func TestAttributesAreLogged(t *testing.T) {
 			case 1:
 				l.S.KickJob(l.Now, &id, &l.Fx)
 			case 2, 3:
-				l.S.Nack(l.Now, &id, &protocol.Refusal{Delay: int64(l.Rnd.IntN(100) - 50), Blame: protocol.Blame{Reason: []byte("n")}}, &l.Fx)
+				l.S.Nack(l.Now, &id, &protocol.Refusal{Delay: int64(l.Rnd.IntN(100) - 50), Reason: []byte("n")}, &l.Fx)
 			case 4:
 				l.S.Promote(&id, l.Rnd.Uint32N(2000), &l.Fx)
 			case 5:

@@ -2,6 +2,7 @@ package table
 
 import (
 	"encoding/binary"
+	"slices"
 
 	"github.com/disqo/disqo/store/jobid"
 )
@@ -47,10 +48,5 @@ func (d *Deliveries) Latest(id *jobid.ID) (seq uint8, ok bool) {
 // has reports whether a delivery is remembered.
 func (d *Deliveries) has(id *jobid.ID, seq uint8) bool {
 	entry := deliveryKey(id) | uint64(seq&SeqMask)
-	for _, e := range d.ring {
-		if e == entry {
-			return true
-		}
-	}
-	return false
+	return slices.Contains(d.ring, entry)
 }
