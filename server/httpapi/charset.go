@@ -139,8 +139,8 @@ func isArray(text []byte) bool {
 	return bytes.HasPrefix(text, []byte("["))
 }
 
-// syntaxError adds the line to an error of the package json. It also names the wrong character, because the package
-// names only a byte, which is not enough for a typographic quote.
+// syntaxError adds the line to an error of the package json. It also gives the code point of a wrong character, because a
+// typographic quote looks almost right.
 func syntaxError(text []byte, err error) error {
 	var wrong *json.SyntaxError
 	if !errors.As(err, &wrong) || wrong.Offset < 1 || wrong.Offset > int64(len(text)) {
@@ -148,7 +148,7 @@ func syntaxError(text []byte, err error) error {
 	}
 	before := text[:wrong.Offset-1]
 	line := 1 + bytes.Count(before, []byte("\n"))
-	if r, _ := utf8.DecodeRune(text[wrong.Offset-1:]); r >= utf8.RuneSelf && r != utf8.RuneError {
+	if r, _ := utf8.DecodeLastRune(text[:wrong.Offset]); r >= utf8.RuneSelf && r != utf8.RuneError {
 		return fmt.Errorf("line %d: JSON has no %q (%U) here", line, r, r)
 	}
 	return fmt.Errorf("line %d: %w", line, err)

@@ -106,7 +106,7 @@ func TestParametersThatWouldBeIgnored(t *testing.T) {
 	for request, want := range map[string]string{
 		job + ":kick?group=true":                          `no parameter "group" for :kick; known are: cluster`,
 		job + ":nack?cluster=true":                        `no parameter "cluster" for :nack`,
-		job + ":working?cluster=1":                        `for :working; known are: progress`,
+		job + ":working?cluster=1":                        `for :working; known are: newbody, progress`,
 		"POST /v1/queues/q:purge?reason=x":                `no parameter "reason" for :purge`,
 		"POST /v1/jobs:kick?cluster=1":                    `it takes none`,
 		"POST /v1/queues/q:kick?reason=a&Reason=b":        `"reason" has several values`,

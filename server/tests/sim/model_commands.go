@@ -156,7 +156,7 @@ var optionChances = map[string]int{"RETRY": 85, "MAXTRIES": 45, "WITHTOKEN": 50,
 
 var optionPattern = regexp.MustCompile(`\[([A-Z][^]]*)]`)
 
-// laterOptions removes the options that bodies.go, production.go, replace.go and progress_test.go draw. Here they would change the course of the kept seeds.
+// laterOptions removes the options that production.go, replace.go and progress_test.go draw. Here they would change the course of the kept seeds.
 var laterOptions = strings.NewReplacer("[SIMILAR text]", "", "[PROGRESS text] [BODY text]", "", "[UNFINISHED]", "", "[REPLACE] [MAXDELAY s]", "",
 	"[SAMECAUSE text]", "", "|SOONEST", "")
 

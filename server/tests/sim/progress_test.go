@@ -9,11 +9,12 @@ import (
 	"github.com/disqo/disqo/store/unit"
 )
 
-// watchForms are the commands with which an application finds, watches and cancels its jobs.
+// watchForms are the commands with which an application finds, watches, saves and cancels its jobs.
 var watchForms = []form{
 	{12, "ADDJOB $plain $body 0 RETRY 25 UNIQUE k1|k2 KEEP,1000?"},
 	{12, "GETJOB NOHANG COUNT 100 WITHTOKEN FROM $plain"},
 	{20, "WORKING $delivery PROGRESS p1|p2"},
+	{20, "WORKING $delivery BODY $body PROGRESS,p3?"},
 	{10, "SHOW $job FULL"},
 	{8, "DELJOB $job $job? UNFINISHED"},
 	{8, "JSCAN 0 BUSYLOOP|COUNT,1 QUEUE,$plain? UNIQUE k1|k2 STATE QUEUED|ACTIVE|DEAD|FINISHED REPLY,FULL?"},
