@@ -14,7 +14,7 @@ import (
 
 	"github.com/disqo/disqo/cluster/memnet"
 	"github.com/disqo/disqo/server/resp/respconn"
-	"github.com/disqo/disqo/server/tests/threads"
+	_ "github.com/disqo/disqo/server/tests/threads" // brokers get four threads
 )
 
 // Delay is how long everything takes to arrive in virtual time, between nodes and for clients.
@@ -41,7 +41,6 @@ var worlds sync.Map
 func Virtual(t *testing.T, test func(*testing.T)) {
 	t.Helper()
 	t.Parallel()
-	threads.ForVirtualTime(t)
 	synctest.Test(t, func(t *testing.T) {
 		time.Sleep(time.Until(virtualStart))
 		w := &world{net: memnet.New(Delay), last: netip.AddrFrom4([4]byte{127, 0, 0, 1})}
