@@ -48,7 +48,7 @@ func TestBlocks(t *testing.T) {
 	t.Parallel()
 	require.ElementsMatch(t, languages, slices.Collect(maps.Keys(runners)))
 	for _, page := range documents(t) {
-		if page == tasksPage || page == recipesPage { // TestTasksPage and TestRecipes run them
+		if page == tasksPage || page == stepsPage || page == recipesPage { // TestTasksPage, TestStepsPage and TestRecipes run them
 			continue
 		}
 		text, err := os.ReadFile("../../../" + page)
