@@ -82,8 +82,9 @@ func (s *Scheduler) follow(stored settings.Schedule) (e *entry, restore, isNew b
 	case stored.Text == "":
 		return nil, false, false
 	case e == nil:
-		if s.byName.Len() == 0 {
+		if s.byName.Len() == 0 { // so CheckClock has not watched the clock
 			s.ahead = wall - s.node.Now()
+			s.awake = min(s.awake, wall)
 		}
 		e = &entry{Schedule: stored, parsed: p, index: -1}
 		s.byName.Set(e.Name, e)

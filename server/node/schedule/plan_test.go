@@ -70,6 +70,18 @@ func TestScheduleWithAWrongClock(t *testing.T) {
 	require.Equal(t, []string{"May 1 03:00", "May 2 03:00"}, daily.runTimes("UTC", dayAndTime))
 }
 
+// The clock is set right while the node has no schedules, so it does not notice.
+func TestScheduleAfterAStartWithAWrongClock(t *testing.T) {
+	t.Parallel()
+	n := newMayNode(t)
+	n.ahead = time.Hour.Milliseconds()
+	n.start(false)
+	n.ahead = 0
+	n.declare("often", "*/10 * * * *", "q", "b")
+	n.pass(35 * time.Minute)
+	require.Equal(t, []string{"May 1 00:10", "May 1 00:20", "May 1 00:30"}, n.runTimes("UTC", dayAndTime))
+}
+
 // After a long stop, a missed run is made up for once, or not at all. There is never a burst.
 func TestMissedRuns(t *testing.T) {
 	t.Parallel()
