@@ -21,6 +21,8 @@ var failedWithInvariants = []failedGroup{
 	{"a forgotten node offered a dead job to the leader, and did not hear of its KICK", withNodesOfSeed, []uint64{1799110000000450}},
 	{"a save lost to the one before it, which a second holder had run", withNodesOfSeed, []uint64{1799210000000167}},
 	{"the check took the record of a handover for a job with a key", withNodesOfSeed, []uint64{1799210000000218}},
+	{"a node that had started with its clock ahead left out the runs of a new schedule", withNodesOfSeed, []uint64{1799400000000035}},
+	{"a breaker without a witness depended on the order of leases that ended together", withNodesOfSeed, []uint64{1799400000000091}},
 }
 
 func TestFailedSeedsWithInvariants(t *testing.T) {

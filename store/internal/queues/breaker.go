@@ -1,6 +1,8 @@
 package queues
 
 import (
+	"math"
+
 	"github.com/disqo/disqo/store/jobid"
 	"github.com/disqo/disqo/store/unit"
 )
@@ -24,9 +26,9 @@ type breaker struct {
 	wary     bool         // the queue has rested before
 	failing  bool         // it is wary, and the latest outcome was a failure
 
-	// Leases that end together do so in any order, so a witness whose lease has run out still counts for the others.
-	lapsedFailures uint32      // of that witness, before this one
-	lapsedAt       unit.Millis // the end of its lease
+	// Leases that end together do so in any order, so all their jobs are judged by what was known at the first one.
+	fewestAtLapse uint32      // the result of fewestFailures then
+	lapsedAt      unit.Millis // the end of these leases
 }
 
 // The bounds of the search for the job with the fewest failures.
@@ -54,18 +56,13 @@ func (s *Registry) tellBreaker(now unit.Millis, h jobid.Handle, success bool) {
 		return
 	}
 	b := &g.breaker
-	due := s.table.Slot(h).Due()
-	if b.witness == h && due <= now {
-		b.lapsedAt = due
-		b.lapsedFailures = uint32(s.failures(h))
-	}
 	r := g.rules.Breaker
 	switch {
 	case b.until != 0 && b.trial != h: // that delivery began before the rest
 	case success:
 		*b = breaker{wary: b.wary, witness: b.witness}
 		s.alertWaiters(g)
-	case b.wary && b.trial != h && s.isSuspect(g, h):
+	case b.wary && b.trial != h && s.isSuspect(now, g, h):
 		b.failing = true
 	case b.trial == h || b.failures+1 >= r.Count:
 		*b = breaker{until: now + unit.Millis(r.Seconds)*1000, trials: b.trials, wary: true, failing: true}
@@ -82,26 +79,37 @@ func (s *Registry) passBreaker(b *breaker, h jobid.Handle) {
 		b.trial = h
 		b.trials++
 	}
-	if b.witness == 0 || s.failures(h) <= s.failures(b.witness) {
+	if s.failures(h) <= s.failures(b.witness) {
 		b.witness = h
 	}
 }
 
-// failures returns how many deliveries of a job have failed.
+// failures returns how many deliveries of a job have failed. For the handle 0, it is more than any job has.
 func (s *Registry) failures(h jobid.Handle) int {
+	if h == 0 {
+		return math.MaxInt32
+	}
 	j := s.table.Slot(h)
 	return int(j.Counts().Nacks) + int(j.Counts().Redeliveries)
 }
 
 // isSuspect reports whether a job has failed more often than one that a consumer has, or can get next.
-func (s *Registry) isSuspect(g *limiter, h jobid.Handle) bool {
-	if w := g.breaker.witness; w != 0 && s.failures(w) < s.failures(h) {
-		return true
+func (s *Registry) isSuspect(now unit.Millis, g *limiter, h jobid.Handle) bool {
+	b := &g.breaker
+	due := s.table.Slot(h).Due()
+	if due > now {
+		return s.fewestFailures(g) < s.failures(h)
 	}
-	if b := &g.breaker; b.lapsedAt != 0 && b.lapsedAt == s.table.Slot(h).Due() && int(b.lapsedFailures) < s.failures(h) {
-		return true
+	if b.lapsedAt != due {
+		b.lapsedAt = due
+		b.fewestAtLapse = uint32(s.fewestFailures(g))
 	}
-	return s.leastFailed(g, h) != h
+	return int(b.fewestAtLapse) < s.failures(h)
+}
+
+// fewestFailures returns how often the best job has failed that a consumer has, or can get next.
+func (s *Registry) fewestFailures(g *limiter) int {
+	return s.failures(s.leastFailed(g, g.breaker.witness))
 }
 
 // chooseJob returns the job that an open limiter delivers. next is the one whose turn it is.

@@ -130,3 +130,30 @@ func TestBreakerIgnoresTheOrderOfLeasesThatEndTogether(t *testing.T) {
 		require.Len(t, r.TakeUpTo(2), 2, "only the failure of the new job counts")
 	}
 }
+
+// The job with the fewest failures succeeds, and then the leases of a new job and of one that has failed twice end together.
+func TestBreakerIgnoresThatOrderWithoutAWitness(t *testing.T) {
+	t.Parallel()
+	for offset := range unit.Millis(64) {
+		r := storetest.LimitedShard(t, model.Rules{Breaker: model.Rate{Count: 2, Seconds: 1}})
+		r.Now += offset
+		add := func() jobid.ID {
+			spec := r.GroupSpec("", "")
+			spec.Retry = 5
+			return r.Add(spec)
+		}
+		add()
+		for range 2 {
+			r.Nack(r.TakeAll()[0], nil)
+		}
+		add()
+		r.Pass(1)
+		r.S.Ack(r.Now, &r.TakeUpTo(1)[0], &r.Fx)
+		add()
+		witness := add()
+		require.Len(t, r.TakeAll(), 3)
+		r.S.Ack(r.Now, &witness, &r.Fx)
+		r.Pass(5)
+		require.Equal(t, model.ByBreaker, r.Obstacle(), "both failures count")
+	}
+}
