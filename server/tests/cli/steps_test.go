@@ -3,14 +3,10 @@
 package cli_test
 
 import (
-	"os"
-	"os/exec"
 	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
-
-	"github.com/disqo/disqo/server/tests/servertest"
 )
 
 // stepsPage has the parts of one program in its blocks.
@@ -29,9 +25,7 @@ with disqo.testing.capture(app) as tasks:
 func TestStepsPage(t *testing.T) {
 	t.Parallel()
 	program := strings.Join(blocksOf(t, stepsPage, "python", ""), "\n") + runStepsTasks
-	cmd := exec.CommandContext(t.Context(), servertest.Interpreter(t, "python"), "-c", program)
-	cmd.Env = append(os.Environ(), "PYTHONPATH="+packages(t)+"/python", "PYTHONDONTWRITEBYTECODE=1")
-	out, err := cmd.CombinedOutput()
+	out, err := pythonIn(t, t.TempDir(), "-c", program).CombinedOutput()
 	require.NoError(t, err, "%s", out)
 	require.Equal(t, "ask for a review of 2 ch_1\nindexing 0\nindexing 1\n2 of 2 images are ready\n", string(out))
 }

@@ -31,6 +31,14 @@ func blocksOf(t *testing.T, page, lang, addr string) (texts []string) {
 	return texts
 }
 
+// pythonIn returns a command that runs Python in a directory, with the package of this repository.
+func pythonIn(t *testing.T, dir string, args ...string) *exec.Cmd {
+	cmd := exec.CommandContext(t.Context(), servertest.Interpreter(t, "python"), args...)
+	cmd.Dir = dir
+	cmd.Env = append(os.Environ(), "PYTHONPATH="+packages(t)+"/python", "PYTHONDONTWRITEBYTECODE=1", "PYTHONUNBUFFERED=1")
+	return cmd
+}
+
 // runUntilReceipt runs a worker until it has done the task for order 7.
 func runUntilReceipt(t *testing.T, worker *exec.Cmd) {
 	var out servertest.Log
@@ -46,18 +54,12 @@ func TestTasksPage(t *testing.T) {
 	t.Parallel()
 	p := servertest.Exec(t, "--profile", "production")
 	dir := t.TempDir()
-	python := func(args ...string) *exec.Cmd {
-		cmd := exec.CommandContext(t.Context(), servertest.Interpreter(t, "python"), args...)
-		cmd.Dir = dir
-		cmd.Env = append(os.Environ(), "PYTHONPATH="+packages(t)+"/python", "PYTHONDONTWRITEBYTECODE=1", "PYTHONUNBUFFERED=1")
-		return cmd
-	}
 	programs := blocksOf(t, tasksPage, "python", p.Addr)
 	require.Len(t, programs, 2)
 	require.NoError(t, os.WriteFile(filepath.Join(dir, "shop.py"), []byte(programs[0]), 0o600))
-	out, err := python("-c", programs[1]).CombinedOutput()
+	out, err := pythonIn(t, dir, "-c", programs[1]).CombinedOutput()
 	require.NoError(t, err, "%s", out)
-	runUntilReceipt(t, python(strings.Fields(blocksOf(t, tasksPage, "console", p.Addr)[0])[1:]...))
+	runUntilReceipt(t, pythonIn(t, dir, strings.Fields(blocksOf(t, tasksPage, "console", p.Addr)[0])[1:]...))
 }
 
 func TestTasksInGo(t *testing.T) {
