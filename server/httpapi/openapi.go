@@ -32,7 +32,7 @@ func serveOpenAPI(w http.ResponseWriter, request *http.Request) {
 	w.Header().Add("Vary", prefixHeader)
 	_ = json.NewEncoder(w).Encode(object{
 		"openapi":    "3.1.0",
-		"info":       object{"title": "Disqo", "version": "1", "description": "Each request is a command of the RESP port; docs/commands.md says what they do."},
+		"info":       object{"title": "Disqo", "version": "1", "description": "Each request is a command of the RESP port; docs/reference/commands.md says what they do."},
 		"servers":    []object{{"url": cmp.Or(forwardedPrefix(request), "/")}},
 		"security":   []object{{"user": []string{}}, {"password": []string{}}, {}}, // the last is for a broker without a password
 		"paths":      describePaths(),

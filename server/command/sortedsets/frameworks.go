@@ -24,5 +24,5 @@ func checkFramework(set, member []byte) error {
 	default:
 		return nil
 	}
-	return fault.Reply("ERR this looks like a task of " + framework + ", and would never run it; see docs/lists.md. If it is not, use another key")
+	return fault.Reply("ERR this looks like a task of " + framework + ", and would never run it; see docs/migrate/redis.md. If it is not, use another key")
 }

@@ -12,7 +12,7 @@ import (
 	"github.com/disqo/disqo/store/model"
 )
 
-const errByMember fault.Reply = "ERR Disqo has no ranges by member (BYLEX); select members by score or rank, see docs/sorted-sets.md"
+const errByMember fault.Reply = "ERR Disqo has no ranges by member (BYLEX); select members by score or rank, see docs/reference/sorted-sets.md"
 
 // Selection says how a command selects members.
 type Selection struct{ ByScore, Reverse bool }

@@ -165,7 +165,7 @@ func (c *Table[C]) Find(name []byte) (cmd C) {
 func (c *Table[C]) UnknownError(name []byte) string {
 	text := fault.Reply("ERR unknown command '" + resp.Echo(name) + "'")
 	if instead := catalog.InsteadOf(string(name)); instead != "" {
-		return string(text) + ": " + instead + "; see docs/lists.md"
+		return string(text) + ": " + instead + "; see docs/migrate/redis.md"
 	}
 	similar := arg.Lower(name[:min(len(name), LongestName)]) + "job" // ADD, GET, ACK
 	if !slices.Contains(c.public, similar) {

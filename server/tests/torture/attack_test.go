@@ -392,7 +392,7 @@ func TestOtherProtocols(t *testing.T) {
 		w := dial(t, p.Addr)
 		_, err := io.WriteString(w, "GET / HTTP/1.1\r\nHost: localhost\r\nAccept: */*\r\n\r\n")
 		require.NoError(t, err)
-		require.NoError(t, w.expect("-ERR unknown command 'GET': Disqo keeps jobs and no other values; put them into the jobs, or keep a Redis for them; see docs/lists.md"))
+		require.NoError(t, w.expect("-ERR unknown command 'GET': Disqo keeps jobs and no other values; put them into the jobs, or keep a Redis for them; see docs/migrate/redis.md"))
 		_ = w.CloseWrite()
 		heard, err := w.readAll()
 		require.NoError(t, err)
