@@ -1,15 +1,6 @@
 # Prometheus alerts for Disqo. docs/operate/alerts.md has the steps for each.
-# prometheus.yml needs:
-#
-#     scrape_configs:
-#       - job_name: disqo
-#         static_configs:
-#           - targets: [10.0.0.1:8711, 10.0.0.2:8711, 10.0.0.3:8711]
-#     rule_files: [alerts.yml]
-#
-# The name of the job becomes the label `job`, by which the rules find the nodes of a cluster.
-# It begins with disqo. If one Prometheus watches several clusters, give each a job of its own:
-# disqo-shop, disqo-billing.
+# docs/operate/monitoring.md shows the prometheus.yml. The rules find the nodes of a cluster by the label `job`, so give
+# each cluster its own job_name that begins with disqo, such as disqo-shop.
 groups:
   - name: disqo
     rules:
@@ -26,8 +17,8 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "{{ $labels.instance }} runs, but cannot work"
-          description: "Its disk hangs, a firewall blocks it, or it is a clone. /readyz has the reason."
-      # The cause is no label of the alert, because a change of it would restart the minute.
+          description: "Its disk hangs, a firewall blocks it, it lacks a majority, or it was removed or cloned. /readyz has the reason."
+      # The cause is not a label of the alert, because a new cause would restart the one-minute wait.
       # The second half is for nodes of version 0.4, which do not report the state.
       - alert: DisqoRefusesJobs
         expr: |
@@ -73,9 +64,9 @@ groups:
         annotations:
           summary: "The directive {{ $labels.directive }} differs between the nodes"
           description: "Set the same value on all nodes. The dashboard and the log name those that differ."
-      # Workers may be connected to any node, so deliveries of all nodes count. One that was
-      # returned reached nobody; it weighs a quarter more, as increase() is an estimate.
-      # The bindings of Celery are jobs that stay queued, and a slow RATE is no fault.
+      # Workers may be connected to any node, so deliveries of all nodes count. A returned delivery
+      # reached nobody, so it is subtracted, with a margin because increase() is an estimate.
+      # The bindings of Celery are jobs that stay queued, and a slow RATE is not a fault.
       # Jobs that REPLACE keeps renewing stay young, so a queue that is never empty counts too.
       - alert: DisqoBacklogWithoutConsumers
         expr: |
@@ -98,7 +89,7 @@ groups:
         annotations:
           summary: "Queue {{ $labels.queue }} has jobs older than ten minutes, and nobody takes them"
           description: "No job was delivered for ten minutes. Are its workers running, or all busy, and is it paused? Look at QSTAT."
-      # The brokers judge, as for the badge in the dashboard. They also count the jobs that wait
+      # The brokers decide whether a queue is failing. They also count the jobs that wait
       # for a retry, so the alert lasts while those back off and no counter moves.
       - alert: DisqoQueueFails
         expr: max by (job, queue) (disqo_queue_failing) == 1

@@ -22,7 +22,7 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "The relay {{ $labels.instance }} cannot read the outbox"
-          description: "The database is down, a right is missing, or row-level security hides rows. The relay's /healthz says which."
+          description: "The database is down, a permission is missing, or row-level security hides rows. The relay's /healthz says which."
       - alert: DisqoOutboxRowsFailed
         expr: max by (job) (disqo_outbox_failed_rows) > 0
         for: 2m

@@ -7,7 +7,7 @@ metadata:
   labels: {app: disqo}
 type: Opaque
 stringData:
-  # A part of the configuration: so neither stands in the arguments or the environment.
+  # disqo.conf includes this file, which keeps the secrets out of the arguments and the environment.
   secret.conf: |
     requirepass change-me
     cluster-secret change-me-too
@@ -33,11 +33,11 @@ data:
     maxmemory 1gb
     # Set no shutdown-delay. The preStop hook waits for the Services to drop the pod.
     shutdown-timeout 10
-    # All addresses of the headless Service, asked for until all nodes are found.
+    # This name resolves to the addresses of all pods.
     join disqo-nodes
 ---
-# For nodes: the addresses of all, also of those that are not ready, as a node is
-# ready only when it has found the others.
+# The nodes find each other through this Service. It includes pods that are not ready,
+# because a node is ready only when it has found the others.
 apiVersion: v1
 kind: Service
 metadata:
@@ -53,7 +53,7 @@ spec:
     - {name: bus, port: 17711, targetPort: bus}
     - {name: gossip, port: 17711, targetPort: gossip, protocol: UDP}
 ---
-# For clients: those that are ready.
+# Clients use this Service, which has only the pods that are ready.
 apiVersion: v1
 kind: Service
 metadata:
@@ -85,8 +85,8 @@ metadata:
 spec:
   serviceName: disqo-nodes
   replicas: 3
-  # All pods start at once. An update replaces one pod and waits until it is ready, which
-  # it is when it has the copies that it missed.
+  # All pods start at once. An update replaces one pod and waits until it is ready.
+  # A pod is ready when it has the copies that it missed.
   podManagementPolicy: Parallel
   selector:
     matchLabels: {app: disqo}
@@ -94,8 +94,8 @@ spec:
     metadata:
       labels: {app: disqo}
     spec:
-      # Copies of a job are worth what the machines below them are. With fewer than
-      # three machines say preferred instead.
+      # Each pod gets its own machine, so that one failure cannot take several copies of a job.
+      # With fewer than three machines, use preferredDuringSchedulingIgnoredDuringExecution.
       affinity:
         podAntiAffinity:
           requiredDuringSchedulingIgnoredDuringExecution:
@@ -103,7 +103,7 @@ spec:
               labelSelector:
                 matchLabels: {app: disqo}
       # One pod in each zone. ScheduleAnyway also works on machines without a zone. If
-      # all have one, say DoNotSchedule: a volume keeps its pod in the first zone it got.
+      # all have one, use DoNotSchedule, because a volume ties its pod to its first zone.
       topologySpreadConstraints:
         - topologyKey: topology.kubernetes.io/zone
           maxSkew: 1
@@ -158,7 +158,7 @@ spec:
             preStop:
               exec: {command: ["/disqo", "--prestop", "/etc/disqo/disqo.conf"]}
           resources:
-            requests: {cpu: 500m, memory: 1536Mi} # 1.25 times maxmemory and 256 MiB
+            requests: {cpu: 500m, memory: 1536Mi} # 1.25 times maxmemory, plus 256 MiB
             limits: {memory: 1792Mi}
           securityContext:
             allowPrivilegeEscalation: false
@@ -174,8 +174,8 @@ spec:
             sources:
               - configMap: {name: disqo}
               - secret: {name: disqo}
-  # The identity of a node and its append-only file: three times maxmemory and three
-  # segments are enough.
+  # The volume holds the node's identity and its append-only file. Allow three times
+  # maxmemory, plus three times aof-segment-size.
   volumeClaimTemplates:
     - metadata:
         name: data

@@ -51,8 +51,8 @@ var notByTestConsole = map[string]map[string]string{
 	},
 }
 
-// withOwnTest has the pages that TestTutorial, TestProductionGuide and TestRecipes run, without the functions of consoleShell.
-var withOwnTest = []string{tutorial, productionPage, backupPage, recipesPage}
+// withOwnTest has the pages that TestTutorial, TestProductionGuide, TestPauseAllQueues and TestRecipes run, without the functions of consoleShell.
+var withOwnTest = []string{tutorial, productionPage, backupPage, clusterPage, recipesPage}
 
 // setup has the commands that a page expects to have run before.
 var setup = map[string]string{
@@ -202,7 +202,7 @@ until grep -q 'mail to ann' worker.out; do sleep 0.05; done
 
 // needsDocker reports whether a block is left to server/tests/compose.
 func needsDocker(page, block string) bool {
-	return (page == "README.md" || page == "docs/operate/cluster.md" || page == "docs/reference/older-versions.md") && strings.Contains(block, "docker ")
+	return (page == "README.md" || page == "docs/reference/older-versions.md") && strings.Contains(block, "docker ")
 }
 
 // listed reports whether a block starts with a key of the list.

@@ -17,6 +17,7 @@ import (
 const (
 	productionPage = "docs/operate/production.md"
 	backupPage     = "docs/operate/backup.md"
+	clusterPage    = "docs/operate/cluster.md"
 )
 
 // productionHosts are the machines of the production guide.
@@ -83,12 +84,12 @@ func TestProductionGuide(t *testing.T) {
 	setUpProduction(sh)
 	require.Equal(t, "cluster-name\nshop-production\n", sh.run("admin CONFIG GET cluster-name"))
 	require.Equal(t, "cluster-require-majority\nyes\n", sh.run("admin CONFIG GET cluster-require-majority"))
-	checkRightsOfApp(sh)
+	checkPermissionsOfApp(sh)
 	checkBackups(sh)
 }
 
-// checkRightsOfApp covers the rights that no recipe uses, and those that app must not have.
-func checkRightsOfApp(sh *terminal) {
+// checkPermissionsOfApp covers the permissions that no recipe uses, and those that app must not have.
+func checkPermissionsOfApp(sh *terminal) {
 	t := sh.t
 	sh.run(`app -e -h 10.0.0.2 SCHEDULE nightly "30 3 * * *" reports all 5000`)
 	require.Equal(t, "1\n", sh.run("app -h 10.0.0.2 UNSCHEDULE nightly"))
@@ -120,4 +121,29 @@ func checkBackups(sh *terminal) {
 		imports++
 	}
 	require.GreaterOrEqual(t, imports, 3)
+}
+
+// The cluster guide's commands pause and resume every kind of queue, at all nodes.
+func TestPauseAllQueues(t *testing.T) {
+	t.Parallel()
+	servertest.Need(t, "redis-cli")
+	blocks := consoleBlocks(t, clusterPage)
+	require.Len(t, blocks, 4)
+	start, pause, resume := blocks[1], blocks[2], blocks[3]
+	sh := openTerminal(t, brokerPrograms(t))
+	sh.run("{\n" + start + "} >nodes.log 2>&1")
+	for _, port := range []string{"7711", "7712", "7713"} {
+		sh.until("[[ $(redis-cli -p " + port + " INFO cluster) == *cluster_linked_nodes:2* ]]")
+	}
+	sh.run(`redis-cli -e -p 7712 ADDJOB "two words" hello 5000
+redis-cli -e -p 7713 ADDJOB later hello 5000 DELAY 3600
+redis-cli -e -p 7712 -n 3 RPUSH list hello`)
+	const modes = `for queue in "two words" later db3:list; do redis-cli -e -p 7713 PAUSE "$queue" state; done`
+
+	sh.run("redis-cli -e -p 7711 PAUSE '*' out")
+	require.Equal(t, "none\nnone\nnone\n", sh.run(modes), "the guide says that PAUSE takes no pattern")
+	sh.run(pause)
+	require.Equal(t, "out\nout\nout\n", sh.run(modes))
+	sh.run(resume)
+	require.Equal(t, "none\nnone\nnone\n", sh.run(modes))
 }
