@@ -10,12 +10,12 @@ import (
 )
 
 // An export or a count that does not call itself incomplete has each job that any node has confirmed before. Here nothing consumes
-// jobs and no disk loses one, so these checks have no excuses. Producers and readers use all nodes that run, on both sides of a partition.
+// jobs and no disk loses one, so these checks have no exemptions. Producers and readers use all nodes that run, on both sides of a partition.
 
 const (
-	exportCheck   = "whole export"
-	lengthCheck   = "whole count"
-	needlessCheck = "needless error"
+	exportCheck   = "whole export"   // a successful export has all confirmed jobs, also in a partition and while nodes join, die or are replaced
+	lengthCheck   = "whole count"    // a successful QLEN counts all those jobs
+	needlessCheck = "needless error" // cluster commands succeed in a rolling restart, and after the takeover from a node that has no only copy
 
 	answerEpisodes = 3
 	usualQueue     = "usual"  // its jobs have the default copies

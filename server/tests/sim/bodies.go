@@ -98,7 +98,7 @@ func (c *clients) checkBody(j *job, d *delivery, body string) {
 	if latest.behind && d.id != latest.id { // like an acknowledgement, a new body concerns only its id and later ones
 		return
 	}
-	// Without a fault, the body arrives before the job, so even news on its way is no excuse.
+	// Without a fault, the body arrives before the job, so even news on its way is no exemption.
 	disturbed := s.faultAtHolder(j, anyFault|requeuing|restarting, min(j.agreedAt, latest.at)) != ""
 	if s.violates("body", j, body != latest.text, s.mayNotKnow(j, latest.at).when(disturbed), s.mayMissMove(j)) {
 		s.failAfterEvent("body", j, "node %d delivers %v with the body %.20s, %d ms after a command has made it %.20s", d.by.num, j, body, s.now-latest.at, latest.text)

@@ -9,7 +9,7 @@ import (
 	"github.com/disqo/disqo/store/unit"
 )
 
-// This file checks that settings, pauses and schedules pass one broken link, and that each run adds one job meanwhile. There is no excuse.
+// This file checks that settings, pauses and schedules pass one broken link, and that each run adds one job meanwhile. There is no exemption.
 
 const (
 	relayedQueue     = "relayed"

@@ -11,11 +11,11 @@ import (
 )
 
 // In a large cluster without faults, each node has a worker. A job should move once, to the node whose worker runs it, and no worker
-// should be idle beside a queued job. These checks have their own cluster, and no excuses.
+// should be idle beside a queued job. These checks have their own cluster, and no exemptions.
 
 const (
-	movesCheck = "moves once"
-	idleCheck  = "idle worker"
+	movesCheck = "moves once"  // a job is handed over at most movesMax times on average
+	idleCheck  = "idle worker" // no worker waits for idleMax while jobs are queued
 
 	calmQueue  = "calm"
 	calmRounds = 25  // jobs for each handler

@@ -36,7 +36,7 @@ func (s *sim) publish() {
 	})
 }
 
-// receivePublished is called when the node has a message for its subscribers.
+// receivePublished is called when the node has a message for its subscribers. It checks that messages arrive once, and in order.
 func (p *proc) receivePublished(channel, message []byte) {
 	from, err := strconv.Atoi(string(channel))
 	if err != nil {

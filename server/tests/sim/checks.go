@@ -8,12 +8,12 @@ import (
 	"text/tabwriter"
 )
 
-// This file counts the checks and their excuses. A check that is always excused finds nothing, and these counts show it.
+// This file counts the checks and their exemptions. A check that is always skipped finds nothing, and these counts show it.
 
-// excuse is the name of a reason why a promise does not hold in one case. The empty excuse is none.
+// excuse is an exemption: the name of a reason why a promise does not hold in one case. The empty string is no exemption.
 type excuse string
 
-// when returns the excuse if it applies, and none otherwise.
+// when returns the exemption if it applies, and none otherwise.
 func (e excuse) when(applies bool) excuse {
 	if applies {
 		return e
@@ -21,8 +21,8 @@ func (e excuse) when(applies bool) excuse {
 	return ""
 }
 
-// violates counts one check of a promise, and reports whether the promise is broken without an excuse. The caller fails
-// then. The first excuse that is not empty skips the check. j is nil if the check is not about a job.
+// violates counts one check of a promise, and reports whether the promise is broken without an exemption. The caller fails
+// then. The first exemption that is not empty skips the check. j is nil if the check is not about a job.
 func (s *sim) violates(check string, j *job, broken bool, excuses ...excuse) bool {
 	count := s.result.Checks.of(check)
 	var why excuse
@@ -74,12 +74,12 @@ type Checks map[string]*CheckCount
 // CheckCount says how often a check was made and skipped.
 type CheckCount struct {
 	Made    int
-	Skipped map[string]Skips // by the name of the excuse
+	Skipped map[string]Skips // by the name of the exemption
 	Jobs    int              // jobs for which the check was made or skipped
 	Covered int              // those for which it was never skipped
 }
 
-// Skips says how often an excuse has skipped a check.
+// Skips says how often an exemption has skipped a check.
 type Skips struct {
 	All    int
 	Needed int // the check would have failed
@@ -108,7 +108,7 @@ func (c Checks) add(other Checks) {
 	}
 }
 
-// String returns a table with a row for each check and each of its excuses.
+// String returns a table with a row for each check and each of its exemptions.
 func (c Checks) String() string {
 	var b strings.Builder
 	w := tabwriter.NewWriter(&b, 0, 0, 2, ' ', 0)

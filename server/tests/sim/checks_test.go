@@ -6,7 +6,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// Only a broken promise without an excuse is a violation. A job is covered until a check of it is skipped.
+// Only a broken promise without an exemption is a violation. A job is covered until a check of it is skipped.
 func TestChecksAreCounted(t *testing.T) {
 	t.Parallel()
 	const cut, down excuse = "cut", "down"

@@ -42,7 +42,7 @@ var leastMade = map[int][]string{
 	},
 }
 
-// A check must be made, and not excused, in usualShare per cent of its cases. leastShare has those that most faults excuse.
+// A check must be made, and not skipped, in usualShare per cent of its cases. leastShare has those that most faults exempt.
 const usualShare = 50
 
 var leastShare = map[string]int{

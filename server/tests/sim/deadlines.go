@@ -9,7 +9,7 @@ import (
 )
 
 // These probes freeze one node of a cluster that has recovered, and check how long the clients of the others wait. They have no
-// excuses, so the network must lose no packets.
+// exemptions, so the network must lose no packets.
 
 const (
 	timeoutSlack = second     // a command ends at most so long after its timeout

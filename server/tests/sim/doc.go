@@ -6,7 +6,7 @@
 //	go test ./server/tests/sim -run '^TestSeed$' -v -sim.seed 42 -sim.job 3    # the history of its third job
 //
 // All nodes run in one goroutine. These parts are real: server/node with its timers and its recovery, the store, the
-// messages between nodes, the log, and the sessions of list clients. These are simulated: the clocks, the network, the disks
+// messages between nodes, the log, and the sessions of clients. These are simulated: the clocks, the network, the disks
 // (aof/memfs), the news of dead nodes that gossip would bring, the clients, and the kernel that kills and freezes processes.
 //
 // From the seed comes a plan: a list of steps, which are commands of clients and faults. The seed also decides how
@@ -14,9 +14,24 @@
 // called swarm testing (Groce and others, ISSTA 2012). After each event the nodes check their invariants. At the end
 // all faults stop, and the simulator checks what clients were promised.
 //
-// A check may be skipped only with an excuse. Most excuses are faults: one counts if it touched a holder of the job, a link
-// between two holders or a message about the job, and only until it is repaired. Each run prints how many checks it made,
-// and how many each excuse skipped.
+// Each check has a name, with which its failure begins. The comment of the function or constant that has the name says what must hold:
+//
+//	git grep -W '"NAME"' -- server/tests/sim ':!*_test.go'
+//
+// These failures have no entry in the counts of checks:
+//
+//	"panic"      the product or the simulator has panicked
+//	"invariant"  Shards.Verify has found an inconsistent store after an event
+//	"recovery"   a node cannot load its log after a crash
+//	"drain"      jobs or acknowledgements remain although consumers have had time to finish them all
+//	"endless"    events cause each other without the time advancing
+//	"start", "close", "log"  a node cannot start, stop, or switch its log off
+//	"links"      the nodes do not connect to each other after a restart
+//	"scale"      a step of a measurement in scale.go has failed
+//
+// A check may be skipped only with an exemption (type excuse). Most exemptions are faults: one counts if it touched a holder of
+// the job, a link between two holders or a message about the job, and only until it is repaired. Each run prints how many checks it
+// made, and how many each exemption skipped.
 //
 // The report of a failure has only the steps that cause it. They are found by delta debugging (Zeller and Hildebrandt,
 // TSE 2002).
@@ -28,7 +43,7 @@
 //	clients.go    runs the steps that are commands
 //	job.go        what must be true of a job, and the check of each delivery
 //	bodies.go     NACK BODY and TTL, and the check that a delivery has the latest body
-//	checks.go     counts the checks and their excuses
+//	checks.go     counts the checks and their exemptions
 //	excuses.go    which faults have touched a job, and when they were repaired
 //	holders.go    which nodes have a job, and which have lost it
 //	producers.go  ADDJOB and pushes
@@ -91,7 +106,8 @@
 //	unrestricted.go   any commands from all clients at once, while a node fails
 //	model_losses.go   the check that those commands lose no job
 //	production.go     a stricter comparison, with profile production
-//	production_probes.go the job defaults of that profile, and the replies while a node is silent
+//	production_probes.go the job defaults of that profile, and the replies while a node is unreachable
+//	production_down.go   that comparison while one node is down
 //	answers.go       compares exports and counts with the confirmed jobs
 //	answers_faults.go the faults and changes meanwhile
 //	settings.go      queue defaults, quotas, limited users and databases during the faults

@@ -209,7 +209,7 @@ func (s *sim) checkLost() {
 	}
 }
 
-// checkExists checks that a job is not lost, just before a purge or its TTL would excuse that.
+// checkExists checks that a job is not lost, just before a purge or its TTL would allow that.
 func (c *clients) checkExists(j *job) {
 	s := c.s
 	hidden := slices.ContainsFunc(j.holders, func(h holder) bool { return !h.p.alive })

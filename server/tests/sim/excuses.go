@@ -9,7 +9,7 @@ import (
 )
 
 // A promise about a job may be broken only because of a fault that touched the job: one of its holders, a link between
-// two of them, or a message about it. The excuse ends when the fault is repaired. This file keeps the record of that.
+// two of them, or a message about it. The exemption ends when the fault is repaired. This file keeps the record of that.
 // Each check says which kinds of fault can break its promise, and since when they count.
 
 // fault is a set of kinds of faults. Each constant is a set of one.
@@ -35,7 +35,7 @@ const (
 	misdelivery  // one was repeated or out of order
 	lateMessages // TCP had to repeat two, so a question and its answer may take more than the 250 ms that a node waits
 
-	// States of a node that are not faults. They excuse only what needs the node to be there, or to take jobs.
+	// States of a node that are not faults. They exempt only what needs the node to be there, or to take jobs.
 	restarting
 	leaving
 	lowMemory

@@ -8,13 +8,13 @@ import (
 )
 
 // A queue without workers fills a cluster until every node refuses it. Then workers connect to a single node. They must finish all
-// accepted work. These checks have their own cluster, no faults and no excuses.
+// accepted work. These checks have their own cluster, no faults and no exemptions.
 
 const (
-	drainsCheck    = "full drains"
-	refusesCheck   = "full refuses"
-	reopensCheck   = "full reopens"
-	fairShareCheck = "fair share"
+	drainsCheck    = "full drains"  // the workers of a full cluster can finish all accepted jobs
+	refusesCheck   = "full refuses" // a full cluster refuses new jobs
+	reopensCheck   = "full reopens" // the drained cluster accepts jobs again
+	fairShareCheck = "fair share"   // with maxmemory-fair, small queues work at each node while a large one is refused
 
 	fullMemory   = 512 << 10 // maxmemory of each node
 	fullBodyMin  = fullMemory / 128

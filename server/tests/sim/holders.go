@@ -216,7 +216,7 @@ func (c *clients) noteHandOver(p *proc, frame []byte) {
 
 const copiesLost excuse = "SYNC copies lost before a repair"
 
-// mayBeLost returns an excuse if as many nodes as the SYNC of a job have lost their copy, and none was replaced between.
+// mayBeLost returns an exemption if as many nodes as the SYNC of a job have lost their copy, and none was replaced between.
 func (j *job) mayBeLost() excuse { return copiesLost.when(j.lost >= j.sync) }
 
 // repairCheckTime is the time between two looks at the jobs that a fault has touched.

@@ -43,7 +43,7 @@ func (c *clients) checkLease(j *job, d *delivery) {
 }
 
 // mayMissLease returns a fault since a time that may have kept a node from knowing of the lease of another one. It must have touched one of
-// the two, or a node that has had the job in between. The fault of a node that only holds a copy is no excuse.
+// the two, or a node that has had the job in between. The fault of a node that only holds a copy is no exemption.
 func (s *sim) mayMissLease(j *job, leased, delivers *proc, since unit.Millis) excuse {
 	way := []*proc{leased, delivers}
 	for _, h := range j.holders {

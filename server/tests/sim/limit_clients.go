@@ -256,6 +256,7 @@ func (q *limitedQueue) finish() {
 	s.clients.limited = nil
 }
 
+// doAll checks that workers get all remaining jobs, so that none is stuck behind a slot that has leaked.
 func (q *limitedQueue) doAll() {
 	s := q.s
 	dismiss := q.hire(3)

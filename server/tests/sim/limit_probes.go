@@ -9,7 +9,7 @@ import (
 )
 
 // These probes check queues with limits when the cluster has recovered. They restart all nodes, or kill the leader. The only
-// excuse is for the last deliveries of that leader.
+// exemption is for the last deliveries of that leader.
 
 func (s *sim) probeLimits() {
 	loss := s.profile.loss

@@ -34,7 +34,7 @@ type limitedQueue struct {
 	fresh   map[*proc][]*limitedJob  // delivered, but not in the log yet
 	ledAt   map[*proc]unit.Millis    // when a process was last seen as the leader, or without peers
 
-	// A probe kills the leader at this time. Then only the deliveries of its last moments are excused. 0: there was none.
+	// A probe kills the leader at this time. Then only the deliveries of its last moments are exempt. 0: there was none.
 	crashAt      unit.Millis
 	splitAt      unit.Millis // the same for a partition under the majority rule
 	misdelivered bool        // the network loses and repeats messages
@@ -99,7 +99,8 @@ func (q *limitedQueue) jobOf(body string) *limitedJob {
 	return q.jobs[number]
 }
 
-// watch is called after each event of a process. It checks the deliveries that the event has begun.
+// watch is called after each event of a process. It checks that the deliveries which the event has begun keep the queue's RATE
+// ("rate"), its GROUPRATE ("group rate") and the order of their groups.
 func (q *limitedQueue) watch(p *proc) {
 	if p.node.Leader.Leads() || p.node.Peers.Standalone() {
 		q.ledAt[p] = q.s.now
@@ -191,7 +192,8 @@ func (q *limitedQueue) checkOrder(d *limitedDelivery) {
 	q.s.violates("in order", nil, false)
 }
 
-// receive is called when a worker has got a job. It checks that not too many others have one.
+// receive is called when a worker has got a job. It checks that not too many others have one, of the queue ("active") or
+// of the job's group ("group active").
 func (q *limitedQueue) receive(j *limitedJob) *limitedDelivery {
 	at := len(q.log) - 1
 	for at >= 0 && (q.log[at].job != j || q.log[at].received) {

@@ -173,7 +173,7 @@ func ofListClient(v *model.Job) bool {
 	return name == inbox || name == workingList || name == taskSet || slices.Contains(tubes, name)
 }
 
-// mayLose returns an excuse if faults may have destroyed SYNC copies of an element, or all that it had when its push was confirmed.
+// mayLose returns an exemption if faults may have destroyed SYNC copies of an element, or all that it had when its push was confirmed.
 func (s *sim) mayLose(e *element) excuse {
 	const sync = 2
 	intact := func(p *proc) bool { return p.faults.since(dataLoss|unsyncedLoss, e.pushedAt) == "" }

@@ -7,7 +7,7 @@ import (
 	"github.com/disqo/disqo/store/unit"
 )
 
-// This file checks what becomes of lists when a node or the network fails. That is the only fault, so there are no excuses.
+// This file checks what becomes of lists when a node or the network fails. That is the only fault, so there are no exemptions.
 
 const (
 	doubtList = "doubt"    // has the pushes that race with a fault
@@ -40,7 +40,7 @@ func (l *listProbe) loseFollower() {
 	s := l.s
 	list := l.drawList()
 	leader := s.checkOneLeader(s.procs, 0)
-	l.check = "popped"
+	l.check = "popped" // a popped element that never reached its client returns to the list
 	l.avoid = leader
 	l.fill()
 	c := l.drawNode().connect()

@@ -10,7 +10,7 @@ import (
 )
 
 // This file checks that no element is lost when a command races with a crash, or a node has missed the change of an expiry time.
-// As in list_failover.go, there are no excuses.
+// As in list_failover.go, there are no exemptions.
 
 const (
 	oldList, newList        = "old", "new"

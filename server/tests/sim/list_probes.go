@@ -10,7 +10,7 @@ import (
 )
 
 // This file checks that all nodes answer list commands as one Redis would, also while the leader stops and starts again. It
-// runs when the cluster has recovered, and has no excuses. list_failover.go goes on with faults.
+// runs when the cluster has recovered, and has no exemptions. list_failover.go goes on with faults.
 
 const (
 	replyTime  = nodeTimeout + takeoverTime // no command of these probes takes longer
@@ -29,6 +29,7 @@ type listProbe struct {
 	mixed []string // the bodies in mixedList
 }
 
+// probeLists runs the probes of lists. Its check "one list" says that sessions at all nodes answer like one Redis.
 func (s *sim) probeLists() {
 	l := &listProbe{listModel: newListModel(s.o.Seed), s: s, check: "one list", conns: map[*proc]*conn{}}
 	loss := s.profile.loss
@@ -226,7 +227,7 @@ func (l *listProbe) restartLeader() {
 	s := l.s
 	leader := s.checkOneLeader(s.procs, 0)
 	idle := exchange{"BLPOP idle 0", "[idle awake]"}
-	l.check = "handover"
+	l.check = "handover" // the nodes answer like one Redis while the leader stops and starts
 	l.avoid = leader
 	waiting := l.drawNode().connect()
 	waiting.send(idle.command)

@@ -9,7 +9,7 @@ import (
 	"github.com/disqo/disqo/store/unit"
 )
 
-// This file checks that nothing is taken from a node that gossip or another node reaches. Resets and a single broken link are no excuse.
+// This file checks that nothing is taken from a node that gossip or another node reaches. Resets and a single broken link are no exemption.
 
 const (
 	livingQueue = "living"
@@ -85,6 +85,7 @@ func (s *sim) probeLivingNode() {
 	s.probeBrokenLink()
 }
 
+// checkNothingTaken checks that p has taken neither the jobs nor the lead from an owner that is alive.
 func (s *sim) checkNothingTaken(p, owner *proc, ids []jobid.ID) {
 	queued := p.node.Shards.QueueLen([]byte(livingQueue))
 	if s.violates("living node", nil, queued > 0 || p.node.Leader.Leads()) {

@@ -69,7 +69,7 @@ func (s *sim) checkOneSide(a, b *proc) {
 	}
 }
 
-// checkMayWork is called when a node delivers a job, or adds one for a client.
+// checkMayWork is called when a node delivers a job, or adds one for a client. It checks that the node has a majority.
 func (p *proc) checkMayWork(does string) {
 	s := p.s
 	knows := p.lacksSince != 0 && s.now > p.lacksSince+upkeepTime

@@ -8,7 +8,7 @@ import (
 )
 
 // This file splits a cluster with cluster-require-majority while it grows or shrinks, and while clients use all of its nodes. The only
-// excuse is the one in the promise.
+// exemption is the one in the promise.
 
 const (
 	splitQueue = "split"
@@ -109,7 +109,7 @@ func (t *split) divide() {
 	t.healedAt = s.now
 }
 
-// mayRepeat returns an excuse for what has happened at a time, if a partition began at another.
+// mayRepeat returns an exemption for what has happened at a time, if a partition began at another.
 func mayRepeat(at, splitAt unit.Millis) excuse {
 	return firstSeconds.when(at > splitAt-newsTime && at <= splitAt+minorityTime)
 }
@@ -139,6 +139,8 @@ func (t *split) produce() {
 	s.in(100, t.produce)
 }
 
+// consume fetches jobs at random nodes. Its check "repeated" says that under the majority rule, a partition does not cause a second
+// delivery, except of jobs that were delivered around its beginning.
 func (t *split) consume() {
 	s := t.s
 	if !t.consuming {

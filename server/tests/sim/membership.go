@@ -42,7 +42,7 @@ func (p *proc) learn(o *proc, news standing) {
 		p.roster[o] = news
 		p.s.net.changed = true
 	}
-	// A node that hears of its removal becomes sick, which means silent.
+	// A node that hears of its removal becomes unhealthy, so its peers see it as unreachable.
 	if news == isRemoved && p.s.net.silentSince(p, o) > p.s.now {
 		p.s.faults.freeze(o, never)
 	}

@@ -21,7 +21,7 @@ import (
 // model_commands.go are chosen to end between two rounds.
 
 const (
-	modelCheck = "one node"
+	modelCheck = "one node" // a cluster without faults replies to random commands as a single node does
 
 	modelRounds   = 10
 	roundPeriod   = 20 * second
@@ -223,7 +223,7 @@ func (m *comparison) step() {
 	i := m.rng.IntN(len(m.clients))
 	c := m.clients[i]
 	switch dice := m.rng.IntN(100); {
-	case dice < 4 && i > 0: // the first client has all rights, and stays in database 0
+	case dice < 4 && i > 0: // the first client has all permissions, and stays in database 0
 		m.hangUp(c)
 		m.clients[i] = m.connect(m.rng.IntN(4) == 0)
 	case dice < 12:

@@ -14,7 +14,7 @@ import (
 // This file checks that unrestricted commands lose nothing: a confirmed job that no command could have removed is still there.
 
 const (
-	lossCheck = "still there"
+	lossCheck = "still there" // a confirmed job or element exists, unless a command or its TTL could have removed it
 
 	shortestTTL   = 63 * second              // in optionValues
 	longestExpiry = expiryTime + roundPeriod // of a list

@@ -135,7 +135,7 @@ const (
 )
 
 // mayMissMove returns why a job that was moved may live on under two ids. A fault may have destroyed the news. One that only
-// holds it back is no excuse, unless two leaders have moved the job, or a holder has given its copy away meanwhile.
+// holds it back is no exemption, unless two leaders have moved the job, or a holder has given its copy away meanwhile.
 func (s *sim) mayMissMove(j *job) excuse {
 	if j.movedAt == 0 {
 		return ""

@@ -105,7 +105,7 @@ func (o observer) takeBack(j *job, d *delivery, gone bool) (finish func(accepted
 	}
 }
 
-// Kicks implements model.Observer.
+// Kicks implements model.Observer. It counts a case of the check "dead", which says that no buried job is delivered; see checkOver.
 func (o observer) Kicks(id jobid.ID) {
 	j := o.find(id)
 	if j == nil {

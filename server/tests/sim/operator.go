@@ -12,14 +12,14 @@ import (
 
 // An operator replaces, adds, drains, restarts and forgets nodes, while clients work and faults happen. The operator sends each command
 // to a random node, and takes the next node away as soon as CLUSTER CANSTOP allows it. The faults destroy no data, so only a wrong
-// answer can lose a job. These checks have their own cluster, and no excuses.
+// answer can lose a job. These checks have their own cluster, and no exemptions.
 
 const (
-	keptCheck     = "nothing lost"
-	safeCheck     = "safe to stop"
-	progressCheck = "change ends"
-	workCheck     = "majority works"
-	replyCheck    = "gets a reply"
+	keptCheck     = "nothing lost"   // jobs in every state, lists, results and keys survive the operator's changes
+	safeCheck     = "safe to stop"   // when CLUSTER CANSTOP passes, each job has a spare copy
+	progressCheck = "change ends"    // each change of the members finishes
+	workCheck     = "majority works" // a living majority accepts work during such a change
+	replyCheck    = "gets a reply"   // each command is answered, even if its timeout is 0
 
 	operations    = 5
 	nodesMin      = 3

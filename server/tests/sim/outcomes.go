@@ -117,7 +117,7 @@ func (s *sim) watchJobWaiters() {
 	s.in(second, s.watchJobWaiters)
 }
 
-// checkNobodyWaits is called long after the last job has ended.
+// checkNobodyWaits is called long after the last job has ended. It checks that each WAITJOB has returned.
 func (s *sim) checkNobodyWaits() {
 	for _, w := range s.clients.jobWaiters {
 		if s.violates("end reported", w.j, !w.ended) {

@@ -30,7 +30,7 @@ const hintsFile = "testdata/planted.json"
 
 var update = flag.Bool("update", false, "TestPlanted: write the seeds that find the faults to "+hintsFile)
 
-// Each check finds the faults that are planted for it. Without the faults, the same seeds pass.
+// Each check finds its mutations. Without the mutations, the same seeds pass.
 func TestPlanted(t *testing.T) {
 	var hints map[string]uint64
 	text, err := os.ReadFile(hintsFile)
@@ -75,7 +75,7 @@ func (p proof) search(first uint64) (seed uint64, f *Failure) {
 	return 0, nil
 }
 
-// The strikes of a burst notice an ID that comes before the copies of the job that stands for it.
+// The faults injected into a burst reveal an ID that comes before the copies of the job that stands for it.
 func TestPlantedEarlySharer(t *testing.T) {
 	planted.Choose(planted.EarlySharer)
 	defer planted.Choose(planted.None)

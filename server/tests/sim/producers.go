@@ -72,7 +72,7 @@ func (c *clients) drawAddOptions(j *job, a uint64) (words []string) {
 	return words
 }
 
-// noteAdd is called when a node is about to add the job of a producer.
+// noteAdd is called when a node is about to add the job of a producer. It checks that no command adds its job twice.
 func (c *clients) noteAdd(p *proc, j *job, spec *model.Spec) {
 	s := c.s
 	if sameID := spec.ID == j.id || slices.Contains(j.formerIDs, spec.ID); sameID && spec.Side != 0 {

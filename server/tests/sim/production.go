@@ -12,11 +12,11 @@ import (
 )
 
 // With profile production, commands on plain queues cover the cluster, and see every change that was confirmed before. So this
-// comparison with a single node is stricter than that of model.go: no command gets the word CLUSTER, each follows the previous reply
+// comparison with a single node is stricter than that of model.go: no command gets the CLUSTER option, each follows the previous reply
 // at once, and no read is repeated.
 
 const (
-	productionCheck = "production"
+	productionCheck = "production" // with profile production, a cluster replies as a single node does, directly after a change at any node
 
 	productionRounds      = 6
 	productionRoundSteps  = 20
@@ -97,7 +97,7 @@ func (s *side) useProductionProfile() {
 	s.config = loaded
 }
 
-// connectClients connects clients to random nodes. All use the same database, and the first one has all rights.
+// connectClients connects clients to random nodes. All use the same database, and the first one has all permissions.
 func (m production) connectClients() {
 	database := m.oneOf("0", "0", "1")
 	for i := range 3 * len(m.cluster.procs) {

@@ -14,7 +14,7 @@ import (
 // which one node after another stops or is killed between two rounds, and returns before a later one.
 
 const (
-	nodeDownCheck = "node down"
+	nodeDownCheck = "node down" // with profile production, a cluster replies as a single node does while one node is down
 
 	nodeDownRounds = 9
 	downTime       = 3 * second // from the end of a round until a node stops or starts; the next round begins much later

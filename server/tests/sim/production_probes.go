@@ -12,8 +12,8 @@ import (
 // replies themselves.
 
 const (
-	jobDefaultsCheck = "job defaults"
-	silentNodeCheck  = "silent node"
+	jobDefaultsCheck = "job defaults" // a failed job backs off, and an expired one dies
+	silentNodeCheck  = "silent node"  // replies name a frozen or killed node, and GETJOB goes on without it
 
 	reportTime = 200 // until the other nodes know that one has the only copy of a job
 )

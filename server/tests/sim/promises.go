@@ -39,7 +39,8 @@ func (c *clients) rememberPromises(p *proc) {
 	}
 }
 
-// checkPromises is called when the process has read its log.
+// checkPromises is called when the process has read its log. It checks that each copy which the node has confirmed as
+// durable has survived the crash.
 func (c *clients) checkPromises(p *proc) {
 	s := c.s
 	for _, j := range p.kept {

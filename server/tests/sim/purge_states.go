@@ -9,7 +9,7 @@ import (
 	"github.com/disqo/disqo/store/unit"
 )
 
-// QPURGE STATE excuses the loss of a job only if the job may have had that state when the command was given.
+// QPURGE STATE allows the loss of a job only if the job may have had that state when the command was given.
 
 const latePurgeQueue = "late"
 

@@ -120,7 +120,7 @@ func (c *clients) checkPurged(by *proc, began unit.Millis, doomed []purgedCopy) 
 // A node without a log forgets its purges when it stops, also those that a fault has kept it from passing on.
 const stoppedWithoutLog excuse = "stopped without a log"
 
-// lostEntry returns an excuse if the network has lost or reordered a message without a job on its way to a node, since a time.
+// lostEntry returns an exemption if the network has lost or reordered a message without a job on its way to a node, since a time.
 func (c *clients) lostEntry(to *proc, since unit.Millis) excuse {
 	return faultNames[misdelivery.index()].when(c.misdeliveredTo[to] >= since)
 }

@@ -6,7 +6,7 @@ import (
 )
 
 // This file removes a failed node for good, and lets it return with its log and its old peers. In the worst case, which is the one
-// here, it never learns that it is removed. The check runs when the cluster has recovered, and has no excuses.
+// here, it never learns that it is removed. The check runs when the cluster has recovered, and has no exemptions.
 
 const (
 	removedQueue = "removed"
@@ -14,6 +14,7 @@ const (
 	removedJobs  = 6
 )
 
+// checkRemoval checks that a forgotten node which returns with its old log does not bring a finished job back.
 func (s *sim) checkRemoval() {
 	victims := slices.DeleteFunc(slices.Clone(s.procs), func(p *proc) bool { return !p.logged })
 	if len(s.procs) < 3 || len(victims) == 0 {

@@ -11,11 +11,11 @@ import (
 )
 
 // Producers at all nodes replace the jobs of a few keys, while workers finish, fail and abandon them. First the cluster is healthy, and
-// then its nodes fail one at a time. These checks have their own cluster, and no excuses.
+// then its nodes fail one at a time. These checks have their own cluster, and no exemptions.
 
 const (
-	latestCheck      = "latest runs"
-	predecessorCheck = "predecessor ends"
+	latestCheck      = "latest runs"      // after REPLACE, the latest confirmed job runs, whatever fails
+	predecessorCheck = "predecessor ends" // a healthy cluster does not deliver a replaced job again
 
 	editQueue   = "edits"
 	editsTime   = 12 * second // of the healthy part

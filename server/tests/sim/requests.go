@@ -248,7 +248,7 @@ func (c *clients) checkObeyed(r *request, reply string) {
 	}
 	check := "obeyed"
 	if r.op == wire.OpNack {
-		check = "nack"
+		check = "nack" // a NACK at any node returns the job
 	}
 	if s.violates(check, j, r.effects == 0, s.mayFail(r), s.faultAtHolder(j, anyFault|requeuing, min(j.agreedAt, r.d.sentAt))) {
 		s.failAfterEvent(check, j, "node %d replies %s to %s for %v, whose consumer has it from node %d: %s",

@@ -36,6 +36,7 @@ func (c *clients) checkAcked() {
 }
 
 // checkRevived is called when a node delivers a job that was forgotten, and for all such jobs in the end.
+// It checks that an acknowledged job does not come back.
 func (c *clients) checkRevived(j *job, back bool) {
 	if c.s.violates("revived", j, back, c.s.faultAtHolder(j, unsyncedLoss, j.forgottenAt)) {
 		c.s.fail("revived", j, "%v is back, although it was acknowledged and no node knew it: %s", j, c.s.describeCopies(j))

@@ -8,7 +8,7 @@ import (
 	"github.com/disqo/disqo/store/unit"
 )
 
-// This file has the probes that only sorted sets need. As in list_failover.go, there are no excuses.
+// This file has the probes that only sorted sets need. As in list_failover.go, there are no exemptions.
 
 // probeSets needs an empty set, and leaves no member at any node.
 func (l *listProbe) probeSets() {

@@ -41,7 +41,7 @@ const (
 
 // Failure is a broken promise or invariant.
 type Failure struct {
-	Kind string // the name of the broken rule, see docs/testing.md
+	Kind string // the name of the broken rule, search for it in double quotes to find the check
 	Text string
 	At   time.Duration // simulated time
 	Job  int           // the job that the failure is about, counted from 1; 0: none

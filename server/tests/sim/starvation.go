@@ -9,7 +9,7 @@ import (
 )
 
 // This file checks that no job starves: consumers that always find a job at their own node also get the older and more
-// urgent ones of another node. It runs when the cluster has recovered, so it has no excuses.
+// urgent ones of another node. It runs when the cluster has recovered, so it has no exemptions.
 
 const (
 	starvedQueue = "starved"
@@ -25,6 +25,7 @@ type starvation struct {
 	left    int     // jobs of the backlog that are not delivered yet
 }
 
+// checkStarvation checks that busy consumers get the older or more urgent jobs of another node within orderTime.
 func (s *sim) checkStarvation() {
 	if len(s.procs) < 2 {
 		return

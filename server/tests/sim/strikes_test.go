@@ -15,11 +15,11 @@ import (
 	"github.com/disqo/disqo/store/wire"
 )
 
-// Random seeds rarely hit a window of one round trip. So this test runs a single operation on three nodes, and strikes each node after
+// Random seeds rarely hit a window of one round trip. So this test runs a single operation on three nodes, and injects a fault at each node after
 // each of its messages. The client repeats its command as the client contract says, and the node returns.
 // strike_operations_test.go has the operations, and what must hold for each.
 
-// strike is one run of an operation with one fault.
+// strike is one run of an operation with one injected fault.
 type strike struct {
 	seed     uint64 // decides the order of the messages
 	size     int    // of the cluster
@@ -46,7 +46,7 @@ const (
 	longStrike     = 15 * second // the other nodes take over meanwhile
 )
 
-// trial is the cluster of a strike.
+// trial is the cluster of one such run.
 type trial struct {
 	*side
 	strike
@@ -144,7 +144,7 @@ func (r *trial) requireEmpty() {
 	}
 }
 
-// everywhere strikes each node after each message of an operation.
+// everywhere injects a fault at each node after each message of an operation.
 func (k strike) everywhere(t *testing.T, operation func(*trial)) {
 	messages := k.run(t, operation)
 	require.Greater(t, messages, 1)

@@ -10,7 +10,7 @@ import (
 )
 
 // This file checks what becomes of the jobs of a node that is killed, loses its power or is frozen. It runs when the cluster
-// has recovered, so that this is the only fault, and it has no excuses.
+// has recovered, so that this is the only fault, and it has no exemptions.
 
 const (
 	ownerlessQueue = "stranded"

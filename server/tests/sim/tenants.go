@@ -11,10 +11,10 @@ import (
 )
 
 // A limited user has jobs in every state, in queues with defaults and a quota. Then nodes fail, one at a time. While one is gone, and
-// after its return, every node must give that user the same exact answers. These checks have their own cluster, and no excuses.
+// after its return, every node must give that user the same exact answers. These checks have their own cluster, and no exemptions.
 
 const (
-	countsCheck = "counts by state"
+	countsCheck = "counts by state" // all nodes count each job in its state, while one node is gone and after its return
 
 	tenantDefaults = "TTL 5000 RETRY 900 MAXTRIES 5 BACKOFF 800 800 KEEP 1000" // none of these times ends during the checks
 
@@ -135,6 +135,13 @@ func (t *tenantProbe) running() []*proc {
 	return slices.DeleteFunc(slices.Clone(t.procs), func(p *proc) bool { return p == t.away })
 }
 
+// checkAll checks the answers of the nodes that run:
+//
+//	"access"    a limited user cannot reach a job of another queue
+//	"quota"     a queue at its quota refuses a job
+//	"result"    WAITJOB returns the kept result of a finished job
+//	"database"  a queue does not show in another database
+//	"defaults"  a job has the RETRY of its queue's settings
 func (t *tenantProbe) checkAll() {
 	t.advance(t.now + totalsTime)
 	for _, p := range t.running() {

@@ -14,11 +14,11 @@ import (
 // This file checks that each lease which ends with a connection has a consumer.
 
 const (
-	consumerCheck = "consumer"
+	consumerCheck = "consumer" // a lease does not outlast its connection to a running node, even after a fault
 	orphanTime    = 5 * second // until a job without a consumer is back, once the nodes reach each other
 )
 
-// watchTies looks for leases that outlast their connections. Earlier faults are no excuse.
+// watchTies looks for leases that outlast their connections. Earlier faults are no exemption.
 func (s *sim) watchTies() {
 	var before []wire.TiedLease
 	var look func()

@@ -65,9 +65,9 @@ func (c *clients) expectRefusal(p *proc, j *job, d *delivery) func(command strin
 		return func(string, bool) {}
 	}
 	later, why := c.laterDelivery(p, j, d.id, d.token+1)
-	check := "stale token, other holder"
+	check := "stale token, other holder" // another node has made the later delivery
 	if later.by == p {
-		check = "stale token, delivering node"
+		check = "stale token, delivering node" // this node has made it
 	}
 	return func(command string, accepted bool) {
 		if c.s.violates(check, j, accepted, why) {

@@ -14,7 +14,7 @@ import (
 // replies must still be the same. So jobs keep their numbers, states, order and counters, and connections their reservations and waits.
 
 const (
-	tubeCheck         = "one tube"
+	tubeCheck         = "one tube"      // a cluster answers beanstalkd's clients as a single node does
 	tubeFailoverCheck = "tube failover" // the same after the first loss of a leader
 
 	tubeRounds      = 6

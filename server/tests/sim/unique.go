@@ -130,7 +130,7 @@ func (p *proc) hasOldRecord(j *job) (is bool) {
 // over reports whether a client has ended a job. In a partition, the other side may not know or accept that.
 func (j *job) over() bool { return j.ackSent || j.deleted }
 
-// checkOnlyOne is called when an ADDJOB gets its reply.
+// checkOnlyOne is called when an ADDJOB gets its reply. It checks that no reachable node has another job with the key.
 func (c *clients) checkOnlyOne(j *job) {
 	if j.reserved > 0 { // FOR begins when the job gets its key, and lasts even if the job has moved to another queue since
 		j.reserved += c.s.now - j.added

@@ -72,7 +72,7 @@ func (c *clients) checkZonesAtAnswer(j *job) {
 	}
 }
 
-// checkZoneLoss checks that the jobs of a zone that is about to be lost have a copy in another one. why returns the excuse
+// checkZoneLoss checks that the jobs of a zone that is about to be lost have a copy in another one. why returns the exemption
 // for a job without one.
 func (s *sim) checkZoneLoss(zone string, concerns func(*job) bool, why func(*job) excuse) {
 	if s.runningZones() < 2 {
