@@ -9,7 +9,7 @@
 //   - links.go, link_state.go: what callers use
 //   - link_peer.go, link_ping.go, link_out.go, link_refused.go: links to other nodes, which send
 //   - link_in.go, frame_reader.go: links from other nodes, which receive
-//   - link_oneway.go, link_suspend.go: nodes that run but cannot work, and so count as silent
+//   - link_oneway.go, link_suspend.go: nodes that run but cannot work, and so count as unreachable
 //   - link_large.go: how a link survives a frame that takes seconds
 //   - link_twin.go: does another process have this node's id?
 //   - outbox.go, outbox_lane.go, outbox_state.go, outbox_conn.go: what waits to be sent to a node

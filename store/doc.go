@@ -37,11 +37,11 @@
 //	finished        the jobs that KEEP keeps after their end
 //	settings        the replicated table of pauses, purges, schedules and rules
 //	replacement     the removals of a command that wait for its additions
-//	textbudget      the memory that the shards share for the texts of failures
+//	textbudget      the memory that the shards share for error messages and stack traces
 //	similar         patterns of errors that differ only in numbers or ids
 //	named           tables in the order of their names
-//	planted         faults that tests can switch on
-//	internal        also data structures, and the rig of the tests (storetest)
+//	planted         mutations: bugs that tests can switch on
+//	internal        also data structures, and the harness of the tests (storetest)
 //
 // This package and those below it are not a library: any release may change them. Programs use package client.
 package store

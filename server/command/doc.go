@@ -1,5 +1,5 @@
 // Package command has the table of all commands. Read table.go first: it names the function of each command, and says
-// where it runs. sentinel_table.go is the table of sentinel-port. Flags, rights and options are in package catalog.
+// where it runs. sentinel_table.go is the table of sentinel-port. Flags, permissions and options are in package catalog.
 //
 // A function gets a session.Session and the arguments, and writes one reply. It keeps no state and does not depend on
 // connections. The functions are grouped as in the manual:
@@ -9,6 +9,7 @@
 //	lists       LPUSH, BRPOP, LMOVE, DEL, EXPIRE, SCAN
 //	sortedsets  ZADD, ZRANGE, ZPOPMIN
 //	schedules   SCHEDULE, RUNSCHEDULE
+//	transfer    EXPORT, IMPORT
 //	channels    PUBLISH, SUBSCRIBE
 //	connection  AUTH, HELLO, PING, SELECT
 //	admin       ACL, BACKUP, CLIENT, CLUSTER, CONFIG, SHUTDOWN

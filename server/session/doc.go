@@ -5,7 +5,7 @@
 //
 // A [Session] consists of parts that own their state. Each is a package below this one:
 //
-//	access      Session.Access      the user, its rights, and the database
+//	access      Session.Access      the user, its permissions, and the database
 //	output      Session.Out         unsent replies, the slots of those that wait, and the jobs in them
 //	consumer    Session.Consumer    the client's queues, latest deliveries and held jobs
 //	subscriber  Session.Subscriber  MONITOR, messages of channels, and CLIENT TRACKING
@@ -28,7 +28,7 @@
 //
 // [Session.WaitLogged] blocks until the AOF is safe. These block until other nodes answer or a timeout passes:
 //
-//   - a [FanOut], as for commands with the option CLUSTER
+//   - a [FanOut], as for commands with the CLUSTER option
 //   - looking up the queue of a job for a user who is limited to some queues
 //   - a command for the owners of jobs, if it is in an EXEC or CLIENT REPLY suppresses its reply
 //   - an EXEC, for the transaction lock, and for the copies of its additions if it must delete jobs after them
@@ -40,7 +40,7 @@
 //
 //	commands.go       what the session knows about a command; unknown.go refuses other names
 //	scope.go          whether a command covers this node or the cluster
-//	job_rights.go     rights to jobs that other nodes hold
+//	job_rights.go     permissions for jobs that other nodes hold
 //	memory.go         what the client holds, and refusals for maxmemory-clients
 //	translation.go    clients of other protocols
 //	audit.go          logs commands that delete in bulk, pause or reconfigure
@@ -90,5 +90,5 @@
 //	timeouts.go       answers requests in time if the leader does not
 //	repeats.go        repeats requests if the leader fails
 //	forwarded.go      runs requests at the leader
-//	presence.go       keeps jobs from consumers at silent nodes
+//	presence.go       keeps jobs from consumers at unreachable nodes
 package session

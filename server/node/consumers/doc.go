@@ -6,7 +6,7 @@
 //	the connection is open, and has got the job    the lease stays
 //	the job was lost on its way                    it returns, and the delivery does not count
 //	the connection has ended                       see End
-//	that node is silent, or has restarted          the lease stays, because the worker may live
+//	that node is unreachable, or has restarted     the lease stays, because the worker may live
 //
 // connections.go has these facts, and check.go applies them.
 package consumers

@@ -1,7 +1,7 @@
 // Package lookup finds out which queue has a job. Read FindQueues first; search.go asks the other nodes.
 // keys.go finds the job that has a UNIQUE key.
 //
-// Rights are about queues, but a job's id has only 16 bits of a hash of its queue, and a user can find a name with the
+// Permissions are about queues, but a job's id has only 16 bits of a hash of its queue, and a user can find a name with the
 // same hash. So a node that does not hold a job asks the others which queue has it (ownercall/find.go). A job stays in its
 // queue as long as it has its id, so the first node that knows the job settles the question.
 //

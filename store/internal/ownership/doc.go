@@ -22,9 +22,9 @@
 //	Spent, AnyMoved                       an at-most-once job that was delivered, or given away
 //
 // Another node *answers* while its link works. It is *distant* if it may be alive but cannot be asked, *absent* if nobody has reached it for
-// some seconds, and *gone* if its process has ended or was silent for too long. [model.View] has these sets. A node *thaws* when its process
+// some seconds, and *gone* if its process has ended or was unreachable for too long. [model.View] has these sets. A node *thaws* when its process
 // goes on after a freeze. The cluster has a *leader*, which owns the elements of lists and the jobs of queues with limits. A few rules make
-// way for it, and no other job needs it. planted.Is is false unless a test injects a fault.
+// way for it, and no other job needs it. planted.Is is false unless a test switches a mutation on.
 //
 // # Events
 //
@@ -41,7 +41,7 @@
 //
 // Read knowledge.go and phase.go first. [Knowledge] has only private fields, so no other package can change a job's owner, location, number
 // or phase. handover.go, takeover.go and restart.go each begin with the messages of their usual case. Each condition is a method with
-// a name, and its comment says why it exists. store/PROTOCOL.md defines the words, and has the messages.
+// a name, and its comment says why it exists. store/PROTOCOL.md defines the words, and lists the messages.
 //
 // # Changing a rule
 //
