@@ -81,13 +81,14 @@ func TestRetriesGuide(t *testing.T) {
 			lines = lines[1:]
 		}
 	}
-	next("mail", jobID, "password reset", "1")
-	for range 5 {
+	for range 3 {
 		next("mail", jobID, "newsletter", "1")
 	}
 	next("0", jobID)
-	rest := strings.Join(lines, "\n")
-	require.Regexp(t, `(?s)^id\n`+jobID+`\nqueue\nmail\nstate\ndead\n.*\npriority\n1024\nmax-tries\n5\ntries\n5\nbackoff-base\n1\nbackoff-max\n300\n`+
-		`backing-off\n0\ngeneration\n1\nreason\n550 mailbox full\ndied-at\n\d+\nfailed-at\n.*\nname\nmail\nlen\n0\n.*\ndead\n1\n.*\nnacked\n5\n.*`+
-		`\npurged\n0\nreturned\n0\nretrying\n0\ndone\n1\nfailed\n5\nmemory-bytes\n\d+\n1\n1$`, rest)
+	shown := lines[:len(lines)-1]
+	kicked := lines[len(lines)-1]
+	require.Regexp(t, `(?s)^id\n`+jobID+`\nqueue\nmail\nstate\ndead\n.*\npriority\n1024\nmax-tries\n3\ntries\n3\nbackoff-base\n1\nbackoff-max\n300\n`+
+		`backing-off\n0\ngeneration\n1\nreason\n550 mailbox full\ndied-at\n\d+\nfailed-at\n`, strings.Join(shown, "\n"))
+	require.Equal(t, "1", kicked)
+	require.Regexp(t, `(?s)^name\nmail\nlen\n1\n.*\ndead\n0\n.*\nnacked\n3\n.*\nkicked\n1\n.*\nretrying\n0\ndone\n0\nfailed\n3\n`, cli.run("", "QSTAT", "mail", "FULL"))
 }
