@@ -10,17 +10,49 @@ const { App } = require('disqo');
 
 const { runScript, startBroker, until } = require('./broker');
 
+/** Returns the code blocks of TASKS.md in one language, as a program for this broker. */
+function examples(language, broker) {
+  const page = fs.readFileSync(path.join(path.dirname(require.resolve('disqo/package.json')), 'TASKS.md'), 'utf8');
+  const blocks = [...page.matchAll(new RegExp(`^\`\`\`${language}\n([^]*?)^\`\`\`$`, 'gm'))].map((match) => match[1]);
+  return [`process.env.DISQO_URL = 'disqo://${broker.address}';`, ...blocks].join('\n');
+}
+
 test('the examples of TASKS.md run', async (t) => {
   const broker = await startBroker(t);
-  const page = fs.readFileSync(path.join(path.dirname(require.resolve('disqo/package.json')), 'TASKS.md'), 'utf8');
-  const program = [...page.matchAll(/^```js\n([^]*?)^```$/gm)].map((match) => match[1]).join('\n');
-  const end = 'await client.wait(await client.find(\'default\', `${batch.id}:then`) ?? batch.id);\nawait worker.stop();';
-  const { stdout } = await runScript('module', `${program.replace('127.0.0.1:7711', broker.address)}\n${end}`);
-  for (const text of ['receipt for order 7', 'cancelled: true', 'report.pdf', 'total: 50, done: 49, dead: 1', 'receipt for order 8',
-    "state: 'done', file: 'report.pdf'", 'removed schedules: []', 'not resized: 13 the file is corrupt',
-    'review of 7 ch_7', 'indexing page 2', '3 of 3 images are ready']) {
-    assert.ok(stdout.includes(text), `${text} is missing in ${stdout}`);
-  }
+  const { stdout } = await runScript('module', `${examples('js', broker)}
+    const traced = app.task('traced', () => trace.getStore(), { keep: 60 });
+    console.log(await (await trace.run('request-42', () => traced.enqueue({}))).result());
+    await worker.stop();`);
+  assert.equal(stdout, 'receipt for order 7\nthe task refund requires the argument order\nrequest-42\n');
+});
+
+// The tests cannot install NestJS. So this one removes what needs NestJS or TypeScript, and calls the hooks in the documented order.
+test('the NestJS provider of TASKS.md finishes its task when it stops', async (t) => {
+  const broker = await startBroker(t);
+  const provider = examples('ts', broker)
+    .replace(/^import .*(nestjs|mail\.service).*$|^@Injectable\(\)$/gm, '')
+    .replace('(private readonly mail: MailService) {}', '(mail) { this.mail = mail; }')
+    .replace(/(private )?readonly |: \{ order: number \}/g, '');
+  const { stdout } = await runScript('module', `${provider}
+    import { setTimeout } from 'node:timers/promises';
+
+    let started;
+    const running = new Promise((resolve) => { started = resolve; });
+    const tasks = new TasksService({
+      async sendReceipt(order) {
+        started();
+        await setTimeout(200);
+        console.log('receipt for order', order);
+      },
+    });
+    process.env.RUN_WORKER = '1';
+    await tasks.onApplicationBootstrap();
+    await tasks.sendReceipt.enqueue({ order: 7 });
+    await running;
+    await tasks.onModuleDestroy();
+    console.log('stopped');
+    await tasks.onApplicationShutdown();`);
+  assert.equal(stdout, 'receipt for order 7\nstopped\n');
 });
 
 test('a cancelled batch takes its tasks along', async (t) => {

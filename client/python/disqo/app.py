@@ -1,4 +1,4 @@
-"""An application's tasks. TASKS.md is the introduction."""
+"""An application's tasks. docs/develop/tasks.md is the introduction."""
 
 from __future__ import annotations
 

@@ -1,5 +1,6 @@
 """Runs the examples of TASKS.md, one after another."""
 
+import asyncio
 import re
 import sys
 from contextlib import contextmanager
@@ -33,13 +34,11 @@ def test_examples(broker: Broker, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setitem(sys.modules, "opentelemetry", OPENTELEMETRY)
     monkeypatch.setenv("DISQO_URL", f"disqo://{broker.address}")
     page = (Path(__file__).parents[1] / "TASKS.md").read_text()
-    first, *others = re.findall(r"```python\n(.*?)```", page, re.DOTALL)
     names: Dict[str, Any] = {}
-    exec(first, names)
-    with serving(names["app"], ["default", "mail"]):
-        for example in others:
-            exec(example, names)
-        assert names["app"].apply() == [] and len(broker.run("SCHEDULES")) == 2
-        traced = names["app"].task(name="traced")(lambda: span.get())
-        with start_as_current_span("request", ""):
-            assert traced.enqueue().result(60) == "/request/traced"
+    for example in re.findall(r"```python\n(.*?)```", page, re.DOTALL):
+        exec(example, names)
+    traced = names["app"].task(name="traced")(lambda: span.get())
+    with serving(names["app"]), start_as_current_span("request", ""):
+        assert names["calculate"]() == 5
+        assert asyncio.run(names["view"]()) == 5
+        assert traced.enqueue().result(60) == "/request/traced"

@@ -55,11 +55,19 @@ func TestTasksPage(t *testing.T) {
 	p := servertest.Exec(t, "--profile", "production")
 	dir := t.TempDir()
 	programs := blocksOf(t, tasksPage, "python", p.Addr)
-	require.Len(t, programs, 2)
-	require.NoError(t, os.WriteFile(filepath.Join(dir, "shop.py"), []byte(programs[0]), 0o600))
+	require.Len(t, programs, 3)
+	require.NoError(t, os.WriteFile(filepath.Join(dir, "shop.py"), []byte(programs[0]+programs[2]), 0o600))
 	out, err := pythonIn(t, dir, "-c", programs[1]).CombinedOutput()
 	require.NoError(t, err, "%s", out)
 	runUntilReceipt(t, pythonIn(t, dir, strings.Fields(blocksOf(t, tasksPage, "console", p.Addr)[0])[1:]...))
+
+	const apply = "python -m disqo shop:app --apply"
+	require.Contains(t, pageText(t, tasksPage), "`"+apply+"`")
+	out, err = pythonIn(t, dir, strings.Fields(apply)[1:]...).CombinedOutput()
+	require.NoError(t, err, "%s", out)
+	c := p.Dial(t)
+	require.Contains(t, c.Do("SCHEDULES"), "old-carts")
+	require.Contains(t, c.Do("QGET", "mail"), "rate")
 }
 
 func TestTasksInGo(t *testing.T) {

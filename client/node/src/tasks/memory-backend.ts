@@ -1,4 +1,4 @@
-// Stands in for the broker in a unit test. TASKS.md says what it does not imitate.
+// Stands in for the broker in a unit test. docs/develop/tasks.md says what it does not imitate.
 
 import type { AddOptions } from '../add-options';
 import type { Outcome } from '../client';
