@@ -1,6 +1,7 @@
 """disqo.django: its setting, its commands, and the examples of DJANGO.md."""
 
 import re
+import shlex
 from pathlib import Path
 from typing import Any, List
 
@@ -187,12 +188,12 @@ def test_examples(site: Site, tmp_path: Path) -> None:
     site.run("manage.py", "migrate")
     assert "Ran 1 test" in site.run("manage.py", "test", "shop")
     assert "schedules set: clean-up, nightly-total" in site.run("manage.py", "disqo_apply")
+    [first_task] = re.findall(r"```sh\npython (manage.py shell .*?)```", page, re.DOTALL)
     with site.start(*WORKER):
+        assert "Hello, ada" in site.run(*shlex.split(first_task.replace("timeout=30", "timeout=90")))
         site.run("manage.py", "shell", "-c", """if True:
             import disqo
-            from django.contrib.auth.models import User
             from shop import reports, tasks
-            assert tasks.greet.enqueue(user=User.objects.create(username="ada").pk).result(90) == "Hello, ada"
             for job, value in (reports.total.enqueue(2, 3), 5), (tasks.nightly_total.using(keep=60).enqueue(), 0):
                 disqo.Client.from_env().wait(job.id, 90)
                 assert reports.total.get_result(job.id).return_value == value""")
