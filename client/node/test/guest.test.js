@@ -5,8 +5,7 @@ const assert = require('node:assert/strict');
 const fs = require('node:fs');
 const { test } = require('node:test');
 
-const { freePort, runScript, startBroker, until } = require('./broker');
-const { get } = require('./helpers');
+const { runScript, startBroker, until } = require('./broker');
 
 const prelude = (address) => `const { Client, Worker } = require('disqo'); const client = new Client({ addresses: ['${address}'] });`;
 
@@ -39,22 +38,15 @@ test('a blocked event loop is not taken for a frozen node', async (t) => {
   assert.equal(await client.execute('QLEN', 'q'), 1);
 });
 
-test('the examples of the README run', async (t) => {
+test('the example of the README runs', async (t) => {
   const { address, client } = await startBroker(t);
   const page = fs.readFileSync(require.resolve('disqo/package.json').replace('package.json', 'README.md'), 'utf8');
-  const [worker, waiter, monitored, ...untested] = [...page.matchAll(/```js\n([^]*?)```/g)].map(([, text]) => text.replace('127.0.0.1:7711', address));
+  const [worker, ...untested] = [...page.matchAll(/```js\n([^]*?)```/g)].map(([, text]) => text.replace('127.0.0.1:7711', address));
   assert.deepEqual(untested, []);
   const working = runScript('module', `setInterval(() => {}, 1000); // as a handler may leave behind\n${worker}`);
   await until('the job is done', async () => /total_jobs_acked:1\b/.test(await client.execute('INFO', 'stats')));
   working.child.kill('SIGINT');
   assert.equal((await working).stdout, 'mail to ann\n');
-  assert.equal((await runScript('module', waiter)).stdout, 'done HELLO\n');
-
-  const port = await freePort();
-  const serving = runScript('module', monitored.replace('listen(9464)', `listen(${port}, '127.0.0.1')`));
-  await until('the probe answers', () => get(port, '/healthz').then(({ status }) => status === 200, () => false));
-  serving.child.kill('SIGTERM');
-  await serving;
 });
 
 test('the worker keeps nothing of a job that has ended', async (t) => {

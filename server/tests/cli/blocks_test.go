@@ -20,6 +20,9 @@ import (
 	"github.com/disqo/disqo/server/tests/servertest"
 )
 
+// workersPage has programs that workers_test.go runs.
+const workersPage = "docs/develop/workers.md"
+
 // runners run a code block of their language. TestConsole and TestPages run the blocks with commands.
 var runners = map[string]func(t *testing.T, text string){
 	"conf": runConfiguration,
@@ -48,7 +51,7 @@ func TestBlocks(t *testing.T) {
 	t.Parallel()
 	require.ElementsMatch(t, languages, slices.Collect(maps.Keys(runners)))
 	for _, page := range documents(t) {
-		if page == tasksPage || page == stepsPage || page == recipesPage { // TestTasksPage, TestStepsPage and TestRecipes run them
+		if slices.Contains([]string{tasksPage, stepsPage, recipesPage, workersPage}, page) { // each has its own test
 			continue
 		}
 		text, err := os.ReadFile("../../../" + page)
@@ -64,13 +67,13 @@ func TestBlocks(t *testing.T) {
 	}
 }
 
-// TestWorkersOfPackages runs the worker in the README of each package. Their own tests cover the settings of frameworks.
+// TestWorkersOfPackages runs the worker in the README of each package. Python's has a task, which its own tests run.
 func TestWorkersOfPackages(t *testing.T) {
 	t.Parallel()
-	for _, lang := range []string{"python", "ruby", "php"} {
-		t.Run(lang, func(t *testing.T) {
+	for dir, lang := range map[string]string{"node": "js", "ruby": "ruby", "php": "php"} {
+		t.Run(dir, func(t *testing.T) {
 			t.Parallel()
-			text, err := os.ReadFile(filepath.Join(packages(t), lang, "README.md"))
+			text, err := os.ReadFile(filepath.Join(packages(t), dir, "README.md"))
 			require.NoError(t, err)
 			worker := regexp.MustCompile("```" + lang + "\n([^`]*Worker[^`]*)```").FindSubmatch(text)
 			require.NotNil(t, worker)

@@ -19,7 +19,7 @@ import (
 
 func TestNodeJSWorkerKeepsBytesAndStopsAtFrozenNode(t *testing.T) {
 	t.Parallel()
-	page, err := os.ReadFile("../../../docs/develop/clients.md")
+	page, err := os.ReadFile("../../../client/node/README.md")
 	require.NoError(t, err)
 	block := regexp.MustCompile("(?s)```js\n(.*?)```").FindSubmatch(page)
 	require.NotNil(t, block)
@@ -28,7 +28,7 @@ func TestNodeJSWorkerKeepsBytesAndStopsAtFrozenNode(t *testing.T) {
 	node := servertest.BuildNodePackage(t, dir)
 	file := filepath.Join(dir, "worker.mjs")
 	text := strings.NewReplacer("127.0.0.1:7711", p.Addr, "body.toString()", "body.toString('hex')").Replace(string(block[1]))
-	text = regexp.MustCompile(`await client.add.*`).ReplaceAllString(text, "")
+	text = regexp.MustCompile(`await client\.add.*|process\.exit.*`).ReplaceAllString(text, "") // the process must end by itself
 	require.NoError(t, os.WriteFile(file, []byte(text), 0o600))
 	c := p.Dial(t)
 	c.Job("mail", "\xff\x00\x80")
