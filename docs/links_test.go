@@ -45,6 +45,55 @@ func TestLinksWithReleaseReadme(t *testing.T) {
 	require.Empty(t, brokenLinks(files, pages))
 }
 
+// stubs are the pages that only point to their new place. Error messages of released programs name them.
+var stubs = []string{"docs/cluster.md", "docs/commands.md", "docs/configuration.md", "docs/lists.md", "docs/sorted-sets.md"}
+
+func TestIndexListsEveryPage(t *testing.T) {
+	t.Parallel()
+	const index = "docs/README.md"
+	pages := markdown(t)
+	listed := append([]string{"README.md", index}, stubs...)
+	for _, link := range links(pages[index]) {
+		listed = append(listed, path.Join("docs", link))
+	}
+	for page := range pages {
+		require.Contains(t, listed, page, "%s has no link to this page", index)
+	}
+}
+
+// mentionedPage matches the path of a page in a message or a comment, with its anchor.
+var mentionedPage = regexp.MustCompile(`\bdocs/[\w/-]+\.md(#[\w-]+)?`)
+
+// The pages that the source names exist, and are not stubs.
+func TestSourceNamesRealPages(t *testing.T) {
+	t.Parallel()
+	files := os.DirFS(root)
+	pages := markdown(t)
+	mentions := make(map[string]string)
+	for _, dir := range []string{"aof", "client", "cluster", "cmd", "replication", "server", "store"} {
+		require.NoError(t, fs.WalkDir(files, dir, func(name string, _ fs.DirEntry, err error) error {
+			isSource := slices.Contains([]string{".go", ".js", ".ts", ".py", ".rb", ".php", ".json"}, path.Ext(name))
+			if err != nil || !isSource || strings.Contains(name, "/node_modules/") {
+				return err
+			}
+			text, err := fs.ReadFile(files, name)
+			for _, mention := range mentionedPage.FindAllString(string(text), -1) {
+				mentions[mention] = name
+			}
+			return err
+		}))
+	}
+	require.Greater(t, len(mentions), 10)
+	for mention, source := range mentions {
+		page, fragment, _ := strings.Cut(mention, "#")
+		require.NotEmpty(t, pages[page], "%s names %s", source, mention)
+		require.NotContains(t, stubs, page, "%s names %s", source, mention)
+		if fragment != "" {
+			require.Contains(t, headings(pages[page]), fragment, "%s names %s", source, mention)
+		}
+	}
+}
+
 // brokenLinks describes each link of the pages that leads nowhere in files.
 func brokenLinks(files fs.FS, pages map[string]string) (broken []string) {
 	for page, text := range pages {

@@ -52,7 +52,7 @@ type limitCheck func(t *testing.T, c *servertest.Client, limit int)
 func refusedAbove(command func(c *servertest.Client, n int) string) limitCheck {
 	return func(t *testing.T, c *servertest.Client, limit int) {
 		require.NotRegexp(t, "^-", command(c, limit))
-		require.Regexp(t, "^-ERR", command(c, limit+1))
+		require.Regexp(t, "^-(ERR|FAILED) ", command(c, limit+1))
 	}
 }
 
@@ -84,12 +84,12 @@ func leaseJob(c *servertest.Client) string {
 
 // fixedLimits has a check for each row that names no directive.
 var fixedLimits = map[string]limitCheck{
-	"UNIQUE key":                   optionLimit("UNIQUE", letters),
-	"GROUP key":                    optionLimit("GROUP", letters),
-	"MAXTRIES":                     optionLimit("MAXTRIES", strconv.Itoa),
-	"TTL":                          optionLimit("TTL", strconv.Itoa),
-	"patterns with queue settings": patternLimit(""),
-	"those of them with wildcards": patternLimit("*"),
+	"UNIQUE key":                           optionLimit("UNIQUE", letters),
+	"GROUP key":                            optionLimit("GROUP", letters),
+	"MAXTRIES":                             optionLimit("MAXTRIES", strconv.Itoa),
+	"TTL":                                  optionLimit("TTL", strconv.Itoa),
+	"patterns with queue settings":         patternLimit(""),
+	"patterns with wildcards, among those": patternLimit("*"),
 	"result of a job": refusedAbove(func(c *servertest.Client, n int) string {
 		return c.Do("ACKJOB", leaseJob(c), "RESULT", letters(n))
 	}),
@@ -98,6 +98,17 @@ var fixedLimits = map[string]limitCheck{
 	}),
 	"name of a schedule": refusedAbove(func(c *servertest.Client, n int) string {
 		return c.Do("SCHEDULE", letters(n), "@daily", "q", "body", "0")
+	}),
+	"times of a schedule": refusedAbove(func(c *servertest.Client, n int) string {
+		return c.Do("SCHEDULE", "s", "0"+strings.Repeat(" ", n-len("0* * * *"))+"* * * *", "q", "body", "0")
+	}),
+	"message of PUBLISH": refusedAbove(func(c *servertest.Client, n int) string { return c.Do("PUBLISH", "news", letters(n)) }),
+	"passwords of a user": refusedAbove(func(c *servertest.Client, n int) string {
+		command := []string{"ACL", "SETUSER", "ann", "reset"}
+		for i := range n {
+			command = append(command, ">secret"+strconv.Itoa(i))
+		}
+		return c.Do(command...)
 	}),
 	"reason for a failure": func(t *testing.T, c *servertest.Client, limit int) {
 		id := c.Job("q", "body")
