@@ -146,4 +146,10 @@ redis-cli -e -p 7712 -n 3 RPUSH list hello`)
 	require.Equal(t, "out\nout\nout\n", sh.run(modes))
 	sh.run(resume)
 	require.Equal(t, "none\nnone\nnone\n", sh.run(modes))
+
+	sh.run("redis-cli -p 7712 SHUTDOWN")
+	sh.until("[[ $(redis-cli -p 7711 QSCAN BUSYLOOP CLUSTER) == *incomplete:* ]]")
+	sh.run(pause)
+	require.Equal(t, "out\n", sh.run("redis-cli -e -p 7713 PAUSE later state LOCAL"))
+	require.NotContains(t, sh.run("cat queues.txt"), "incomplete", "the name of a missing node is not a queue")
 }
