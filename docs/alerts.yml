@@ -1,6 +1,14 @@
 # Prometheus alerts for Disqo. docs/operate/alerts.md has the steps for each.
-# docs/operate/monitoring.md shows the prometheus.yml. The rules find the nodes of a cluster by the label `job`, so give
-# each cluster its own job_name that begins with disqo, such as disqo-shop.
+# prometheus.yml needs:
+#
+#     scrape_configs:
+#       - job_name: disqo
+#         static_configs:
+#           - targets: [10.0.0.1:8711, 10.0.0.2:8711, 10.0.0.3:8711]
+#     rule_files: [alerts.yml]
+#
+# The rules find the nodes of a cluster by the label `job`, so give each cluster its own
+# job_name that begins with disqo, such as disqo-shop.
 groups:
   - name: disqo
     rules:
