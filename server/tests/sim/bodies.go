@@ -21,6 +21,8 @@ type newBody struct {
 
 	by        *proc // that ran the command
 	confirmed bool  // its client has a reply that is no error
+
+	concurrent []string // the bodies before it that are as late as it is; see concurrentBodies
 }
 
 // drawRevision draws the options BODY and TTL of a NACK for one job. Each body is new, and begins with the number of the job.
@@ -50,7 +52,9 @@ func (o observer) beginRevision(j *job, id jobid.ID, c wire.Command) (finish fun
 	bodies := j.newBodies
 	ttl := j.renewedTTL
 	if c.Body != nil {
-		j.newBodies = append(bodies, newBody{text: string(c.Body), at: o.s.now, id: id, behind: j.movedAt > 0 && id != j.movedTo, by: o.p})
+		b := newBody{text: string(c.Body), at: o.s.now, id: id, behind: j.movedAt > 0 && id != j.movedTo, by: o.p}
+		b.concurrent = o.s.concurrentBodies(j, &b)
+		j.newBodies = append(bodies, b)
 		o.writeHistory(j, "with the body %.20s", c.Body)
 	}
 	if c.TTL > 0 {
@@ -62,6 +66,29 @@ func (o observer) beginRevision(j *job, id jobid.ID, c wire.Command) (finish fun
 			j.renewedTTL = ttl
 		}
 	}
+}
+
+// concurrentBodies returns the bodies that no node can tell to be earlier than b, which a job gets now. Only the clocks order commands on
+// two sides of a cut link, and the time of each node may be ClockTolerance from the median.
+func (s *sim) concurrentBodies(j *job, b *newBody) (texts []string) {
+	resolution := min(2*wire.ClockTolerance, s.clockSkew())
+	for _, other := range j.newBodies {
+		separated := other.by != b.by && s.net.faultOfLink(b.by, other.by, cutLink, s.now) != ""
+		if separated && j.bodySentAt(b) <= j.bodySentAt(&other)+resolution {
+			texts = append(texts, other.text)
+		}
+	}
+	return texts
+}
+
+// bodySentAt returns when a client has sent a body. Its command may run much later, and more than once.
+func (j *job) bodySentAt(b *newBody) unit.Millis {
+	for _, r := range j.requests {
+		if slices.Contains(r.options, b.text) {
+			return r.sentAt
+		}
+	}
+	return b.at
 }
 
 // hasHad reports whether a job has or had a body.
@@ -88,7 +115,7 @@ func (j *job) dueBody(text string) *newBody {
 	return nil
 }
 
-// checkBody checks that a delivery has the body of the latest command that has changed the job.
+// checkBody checks that a delivery has the body of the latest command that has changed the job, or of one that is concurrent with it.
 func (c *clients) checkBody(j *job, d *delivery, body string) {
 	s := c.s
 	latest := j.dueBody(body)
@@ -100,7 +127,8 @@ func (c *clients) checkBody(j *job, d *delivery, body string) {
 	}
 	// Without a fault, the body arrives before the job, so even news on its way is no exemption.
 	disturbed := s.faultAtHolder(j, anyFault|requeuing|restarting, min(j.agreedAt, latest.at)) != ""
-	if s.violates("body", j, body != latest.text, s.mayNotKnow(j, latest.at).when(disturbed), s.mayMissMove(j)) {
+	outdated := body != latest.text && !slices.Contains(latest.concurrent, body)
+	if s.violates("body", j, outdated, s.mayNotKnow(j, latest.at).when(disturbed), s.mayMissMove(j)) {
 		s.failAfterEvent("body", j, "node %d delivers %v with the body %.20s, %d ms after a command has made it %.20s", d.by.num, j, body, s.now-latest.at, latest.text)
 	}
 }
