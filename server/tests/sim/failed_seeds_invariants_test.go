@@ -24,6 +24,7 @@ var failedWithInvariants = []failedGroup{
 	{"a node that had started with its clock ahead left out the runs of a new schedule", withNodesOfSeed, []uint64{1799400000000035}},
 	{"a breaker without a witness depended on the order of leases that ended together", withNodesOfSeed, []uint64{1799400000000091}},
 	{"the check ordered two bodies in a partition more finely than the clocks can", Run, []uint64{1799500000000335}},
+	{"a closed connection ended a lease that WORKING began after ENQUEUE", onlyPart((*sim).compareWithOneNode), []uint64{1799500000000364}},
 }
 
 func TestFailedSeedsWithInvariants(t *testing.T) {

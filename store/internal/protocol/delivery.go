@@ -183,6 +183,9 @@ func (s *Shard) enqueue(now unit.Millis, h jobid.Handle, j *table.Slot, why owne
 			s.Queues.CountJobEvent(j, model.EventRetried)
 		}
 	}
+	if why.IsCommand() {
+		s.Table.EndTie(j.ID(), fx)
+	}
 	endsDelivery := why == ownership.ByTimer || why.IsCommand()
 	inPassing := endsDelivery && s.Queues.Follows(s.Table.View().Leader) && s.isGathered(h)
 	urgency := ownership.NoNeed

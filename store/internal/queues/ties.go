@@ -4,16 +4,18 @@ import (
 	"bytes"
 	"slices"
 
+	"github.com/disqo/disqo/store/internal/jobstate"
 	"github.com/disqo/disqo/store/jobid"
 	"github.com/disqo/disqo/store/model"
 	"github.com/disqo/disqo/store/wire"
 )
 
 // DropEndedTie drops the tie of a dead or delayed job. TiedLeases would do that too, but a whole backlog can fail before its next call.
+// A job that is set aside keeps its tie, because the other holders take it for queued and keep theirs.
 func (s *Registry) DropEndedTie(h jobid.Handle) {
 	id := s.table.Slot(h).ID()
 	hasEnded := s.PhaseOf(h) == model.Dead || s.PhaseOf(h) == model.Delayed
-	if hasEnded && s.table.TieOf(id) != wire.Untied {
+	if hasEnded && s.table.Slot(h).State() != jobstate.SetAside && s.table.TieOf(id) != wire.Untied {
 		s.table.DropTie(id)
 	}
 }
@@ -34,7 +36,7 @@ func (s *Registry) TiedLeases(n int) (leases []wire.TiedLease) {
 		case model.Active:
 			leases = append(leases, wire.TiedLease{ID: id, Token: s.table.TokenOf(id), Tie: tie})
 		case model.Dead, model.Delayed:
-			s.table.DropTie(&id)
+			s.DropEndedTie(h)
 		}
 	}
 	slices.SortFunc(leases, func(a, b wire.TiedLease) int { return bytes.Compare(a.ID[:], b.ID[:]) })

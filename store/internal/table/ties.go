@@ -77,5 +77,12 @@ func (s *Table) Untie(id *jobid.ID, token int64, fx *model.Effects) bool {
 	return true
 }
 
+// EndTie is called when a command queues a job. WORKING may lease the job again, and the former connection must not end that lease.
+func (s *Table) EndTie(id *jobid.ID, fx *model.Effects) {
+	if s.TieOf(id) != (wire.Tie{}) {
+		s.SetToken(id, s.TokenOf(*id), wire.Untied, fx)
+	}
+}
+
 // Ties yields all ties in random order. The caller may drop ties meanwhile.
 func (s *Table) Ties() iter.Seq2[jobid.ID, wire.Tie] { return maps.All(s.ties) }
