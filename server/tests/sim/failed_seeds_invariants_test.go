@@ -25,6 +25,7 @@ var failedWithInvariants = []failedGroup{
 	{"a breaker without a witness depended on the order of leases that ended together", withNodesOfSeed, []uint64{1799400000000091}},
 	{"the check ordered two bodies in a partition more finely than the clocks can", Run, []uint64{1799500000000335}},
 	{"a closed connection ended a lease that WORKING began after ENQUEUE", onlyPart((*sim).compareWithOneNode), []uint64{1799500000000364}},
+	{"a giver ignored a refusal after a higher number, so no node had the job queued", onlyPart((*sim).operate), []uint64{1799500000000471}},
 }
 
 func TestFailedSeedsWithInvariants(t *testing.T) {

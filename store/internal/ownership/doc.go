@@ -33,7 +33,7 @@
 //	an announcement arrives      OnAnnouncement, OnReminder           announcement.go, reminder.go
 //	a question arrives           OnQuestion                           question.go
 //	the retry clock ends         OnTimer, OnAudit                     timer.go
-//	the job changes its node     HandOver, OnHandover, IsRefused      handover.go
+//	the job changes its node     HandOver, OnHandover, OnRefusal      handover.go
 //	a node is lost               OnNodesLost, OnDenial, OnDrop        ownerless.go
 //	the job has no owner         OnOwnerless, OnTurn, OnSilence       takeover.go, adoption.go
 //	this node starts or thaws    OnRestart, OnLocateRound, OnAbsent   restart.go

@@ -14,7 +14,7 @@ import (
 //	A                                             B
 //	HandOver: follows B      YOURJOB 6  ------>   OnHandover: queues the job, and announces it with number 7
 //	                                              or, if no consumer needs it any more:
-//	IsRefused: queues it     <------  REFUSED 6   follows A (BackAtGiver)
+//	OnRefusal: queues it     <------  REFUSED 6   follows A (BackAtGiver)
 //
 // The caller sends both messages, and decides whether to refuse, because that depends on the queue.
 //
@@ -71,19 +71,25 @@ type Refusal struct {
 	Number   uint32 // of the handover
 }
 
-// IsRefused reports whether a refusal answers the latest handover. Then the caller must queue the job again, with the cause ByHandover.
+// OnRefusal is called when a node has refused the job. It reports whether the caller must queue the job again, with the cause ByHandover.
+// Only the refusal of the latest handover counts.
 //
 // Invariant: an at-most-once job is never at two nodes.
-func (d *Decision) IsRefused(r Refusal) bool {
+func (d *Decision) OnRefusal(r Refusal) (queue bool) {
 	if d.handovers != r.Handover || !d.isActive() {
 		return false
 	}
-	return d.State.In(jobstate.AnyMoved) || d.QueuedAt(r.From) && !d.wasGivenAgain(r)
+	if d.Retry > 0 && d.mayHaveJobAnyway(r) {
+		d.OnOwnerless()
+		return false
+	}
+	return d.State.In(jobstate.AnyMoved) || d.QueuedAt(r.From)
 }
 
-// wasGivenAgain reports whether another holder has taken the job over meanwhile, and has given it to the same node, which has kept it.
-func (d *Decision) wasGivenAgain(r Refusal) bool {
-	return model.Later(d.number, r.Number)
+// mayHaveJobAnyway reports whether the refusing node was announced as the owner with a higher number than the handover's. Another holder may
+// have given it the job since. Or it had the job before, and has left it to this node by its refusal. Only a question can tell.
+func (d *Decision) mayHaveJobAnyway(r Refusal) bool {
+	return d.QueuedAt(r.From) && model.Later(d.number, r.Number)
 }
 
 // awaitsReceiver reports whether this node has handed the job over, and has not heard from the receiver since.

@@ -323,7 +323,9 @@ func (a actor) receive(from nodeset.Node, m message, refuses bool) {
 	case yourJob:
 		a.takeOrRefuse(from, m, refuses)
 	case refused:
-		if a.decision().IsRefused(Refusal{From: from, Handover: m.handover, Number: m.number}) {
+		var queue bool
+		a.decide(func(d *Decision) { queue = d.OnRefusal(Refusal{From: from, Handover: m.handover, Number: m.number}) })
+		if queue {
 			a.enqueue(ByHandover)
 		}
 	case hello, helloAfterRestart:

@@ -108,7 +108,10 @@ func (s *Shard) onRefused(now unit.Millis, from nodeset.Node, m *wire.Refused, f
 	if s.Table.Copies(h) == nil || j.State() == jobstate.Acked {
 		return
 	}
-	if d := s.decision(now, h); !d.IsRefused(ownership.Refusal{From: from, Handover: m.Handover, Number: m.Number}) {
+	d := s.decision(now, h)
+	queue := d.OnRefusal(ownership.Refusal{From: from, Handover: m.Handover, Number: m.Number})
+	s.carryOut(h, &d, fx)
+	if !queue {
 		if j.Retry() > 0 && !m.HoldsCopy { // handOver has counted it as a copy; a later one may be on its way
 			s.hasNone(now, h, from, copyMayFollow, fx)
 		}

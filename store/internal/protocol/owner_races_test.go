@@ -87,6 +87,47 @@ func TestRefusalEndsLocating(t *testing.T) {
 	requireOneQueue(m, id)
 }
 
+// Two nodes have a job queued, and one hands it to the other. That one has begun to locate the job, and refuses it. Its earlier
+// announcement has a higher number than the handover, and reaches the giver just before the refusal.
+func TestRefusalAfterAHigherNumber(t *testing.T) {
+	t.Parallel()
+	m, id := jobInState(t, jobstate.Queued)
+	giver := m.Nodes[1]
+	m.Partition([]int{0}, []int{1, 2})
+	takeOverNow(giver, id)
+	m.Pass(1000)
+	require.Equal(t, []string{"queued", "queued", "active"}, m.States(id))
+	m.Heal()
+	thawAndLocate(m)
+	m.InFlight = nil
+	giver.Apply(func(s *protocol.Shard) {
+		protocol.HandOver(s, m.Now, s.Table.Handle(&id), giver.NumberOf(0), &giver.Fx)
+	})
+	receiveFrom(giver, 0, &wire.Queued{ID: id, Node: giver.NumberOf(0), Number: m.CopiesAt(id, 1).Number() + 1, Left: 60_000})
+	requireOneQueue(m, id)
+	require.Equal(t, 1, m.Sent[wire.KindRefused])
+}
+
+// A node refuses a job, and then accepts it from another holder. The first giver hears of that before the refusal, and leaves the job there.
+func TestRefusalAfterAnotherHandover(t *testing.T) {
+	t.Parallel()
+	m, id := jobInState(t, jobstate.Queued)
+	giver := m.Nodes[0]
+	other := m.Nodes[2]
+	giver.Apply(func(s *protocol.Shard) {
+		protocol.HandOver(s, m.Now, s.Table.Handle(&id), giver.NumberOf(1), &giver.Fx)
+	})
+	m.InFlight = nil
+	refusal := &wire.Refused{ID: id, Handover: 1, HoldsCopy: true, Number: m.CopiesAt(id, 0).Number()}
+	other.Apply(func(s *protocol.Shard) { require.True(t, s.Enqueue(m.Now, &id, &other.Fx)) })
+	m.MoveJob("q", 2, 1)
+	m.Pass(1000)
+	require.Equal(t, []string{"active", "queued", "active"}, m.States(id))
+	receiveFrom(giver, 1, refusal)
+	requireOneQueue(m, id)
+	require.Equal(t, "queued", m.States(id)[1])
+}
+
 // takeOverNow lets a holder begin a takeover, whoever is the first successor.
 func takeOverNow(n *storetest.Node, id jobid.ID) {
 	n.Apply(func(s *protocol.Shard) {
