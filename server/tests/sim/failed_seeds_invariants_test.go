@@ -26,6 +26,7 @@ var failedWithInvariants = []failedGroup{
 	{"the check ordered two bodies in a partition more finely than the clocks can", Run, []uint64{1799500000000335}},
 	{"a closed connection ended a lease that WORKING began after ENQUEUE", onlyPart((*sim).compareWithOneNode), []uint64{1799500000000364}},
 	{"a giver ignored a refusal after a higher number, so no node had the job queued", onlyPart((*sim).operate), []uint64{1799500000000471}},
+	{"the check counted the lease of a job that a failed ADDJOB had withdrawn", Run, []uint64{1799500000000420}},
 }
 
 func TestFailedSeedsWithInvariants(t *testing.T) {

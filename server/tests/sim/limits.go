@@ -65,10 +65,11 @@ type tenure struct {
 func (p *proc) tenure() tenure { return tenure{p, p.boot, p.node.Leader.Epoch()} }
 
 type limitedDelivery struct {
-	job      *limitedJob
-	at       unit.Millis
-	by       tenure
-	received bool
+	job       *limitedJob
+	at        unit.Millis
+	by        tenure
+	received  bool
+	withdrawn bool // its node has deleted the job, because the ADDJOB has failed
 }
 
 func (s *sim) newLimitedQueue(name, settings string) *limitedQueue {
@@ -110,11 +111,37 @@ func (q *limitedQueue) watch(p *proc) {
 	for _, j := range fresh {
 		d := &limitedDelivery{job: j, at: q.s.now, by: p.tenure()}
 		q.s.writeAll("node %d delivers %s of group %s", p.num, j.body, j.group)
+		q.noteWithdrawn(d.by)
 		q.log = append(q.log, d)
 		q.checkRate("rate", d, q.options.Rate, q.options.Burst, false)
 		q.checkRate("group rate", d, q.options.Groups.Rate, 0, true)
 		q.checkOrder(d)
 	}
+}
+
+// noteWithdrawn is called when a leader begins a delivery. It notes which of its earlier leases have ended with a failed ADDJOB.
+//
+// A new leader may deliver its copy of a job while the node that took the ADDJOB is cut off. That node withdraws the job, and the
+// deletion arrives when it returns. Like any deletion, it ends the job and its lease, although the worker does not know yet.
+func (q *limitedQueue) noteWithdrawn(by tenure) {
+	for _, o := range slices.Backward(q.log) {
+		if o.at < q.s.now-limitRetry {
+			break
+		}
+		if o.by == by && o.job.answeredAt == 0 && !q.livesAt(by.p, o.job) {
+			o.withdrawn = true
+		}
+	}
+}
+
+// livesAt reports whether a node has a job that is neither acknowledged nor deleted.
+func (q *limitedQueue) livesAt(p *proc, j *limitedJob) (lives bool) {
+	q.eachJob(func(at *proc, v *model.Job) {
+		if at == p && string(v.Body) == j.body {
+			lives = true
+		}
+	})
+	return lives
 }
 
 // mayExceed returns why a delivery need not respect what has happened at a time, in some tenure.
@@ -219,7 +246,7 @@ func (q *limitedQueue) receive(j *limitedJob) *limitedDelivery {
 // isHeld reports whether a worker certainly has the lease of a delivery. The acknowledgement of an earlier delivery ends
 // the lease whenever it arrives, for example after a partition.
 func (q *limitedQueue) isHeld(d *limitedDelivery) bool {
-	return d.received && !d.job.ended && q.s.now < d.at+limitRetry-clockSlack && d.job.commands == 0 && d.job.changedAt < d.at
+	return d.received && !d.withdrawn && !d.job.ended && q.s.now < d.at+limitRetry-clockSlack && d.job.commands == 0 && d.job.changedAt < d.at
 }
 
 func (q *limitedQueue) checkActive(check string, d *limitedDelivery, limit uint32, ofGroup bool) {
