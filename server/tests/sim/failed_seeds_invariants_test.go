@@ -27,6 +27,7 @@ var failedWithInvariants = []failedGroup{
 	{"a closed connection ended a lease that WORKING began after ENQUEUE", onlyPart((*sim).compareWithOneNode), []uint64{1799500000000364}},
 	{"a giver ignored a refusal after a higher number, so no node had the job queued", onlyPart((*sim).operate), []uint64{1799500000000471}},
 	{"the check counted the lease of a job that a failed ADDJOB had withdrawn", Run, []uint64{1799500000000420}},
+	{"DEQUEUE kept the holders from hearing of a returned delivery, so one counted it as a try", Run, []uint64{1799500000000679}},
 }
 
 func TestFailedSeedsWithInvariants(t *testing.T) {

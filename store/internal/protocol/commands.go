@@ -290,6 +290,16 @@ func (s *Shard) Enqueue(now unit.Millis, id *jobid.ID, fx *model.Effects) bool {
 	return h != 0 && s.enqueue(now, h, s.Table.Slot(h), ownership.ByEnqueue, fx)
 }
 
+// dequeue takes a job out of its queue. It first announces the job, because announceSoon may be pending, and would say nothing afterwards.
+// A holder that still knows an earlier lease would count it as a try.
+func (s *Shard) dequeue(now unit.Millis, id *jobid.ID, fx *model.Effects) bool {
+	h := s.Table.Handle(id)
+	if h != 0 && s.Table.Slot(h).State() == jobstate.Queued && s.Table.Slot(h).Retry() > 0 {
+		s.announce(now, s.Table.Others(h), h, fx)
+	}
+	return s.Queues.Dequeue(now, id, fx)
+}
+
 // Return takes a delivery back that did not reach its consumer. lease and turn are NextQueue and Turn of the delivered
 // view. If the job has moved on since then, Return does nothing. The delivery does not count as a try, and an
 // at-most-once job counts as not delivered.

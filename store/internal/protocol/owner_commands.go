@@ -144,7 +144,7 @@ func (s *Shard) execute(now unit.Millis, c *wire.Command, t *wire.Target, fx *mo
 	case wire.OpEnqueue:
 		changed = s.Enqueue(now, id, fx)
 	case wire.OpDequeue:
-		changed = s.Queues.Dequeue(now, id, fx)
+		changed = s.dequeue(now, id, fx)
 	case wire.OpPromote:
 		err = s.Queues.CheckPriority(id)
 		changed = err == nil && s.Promote(id, c.Priority, fx)
