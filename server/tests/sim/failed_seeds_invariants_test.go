@@ -28,6 +28,7 @@ var failedWithInvariants = []failedGroup{
 	{"a giver ignored a refusal after a higher number, so no node had the job queued", onlyPart((*sim).operate), []uint64{1799500000000471}},
 	{"the check counted the lease of a job that a failed ADDJOB had withdrawn", Run, []uint64{1799500000000420}},
 	{"DEQUEUE kept the holders from hearing of a returned delivery, so one counted it as a try", Run, []uint64{1799500000000679}},
+	{"a node forgot a move, because it had given an at-most-once job to the leader", Run, []uint64{1799500000000750}},
 }
 
 func TestFailedSeedsWithInvariants(t *testing.T) {

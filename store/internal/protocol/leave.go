@@ -36,11 +36,12 @@ import (
 type Leaving struct {
 	shard *Shard
 
-	drainedAt  unit.Millis           // when this node has last left a job to others, or 0
+	drainedAt  unit.Millis           // when this node has last left a job with RETRY above 0 to others, or 0
 	lastCopies map[jobid.ID]lastCopy // the copies that LeaveCopies has asked for
 }
 
-// hasDrainedSince reports whether this node may have left some job to others since a time, and a message about that may still come.
+// hasDrainedSince reports whether this node may have left some job with RETRY above 0 to others since a time, and a message about that
+// may still come.
 func (l *Leaving) hasDrainedSince(now, since unit.Millis) bool {
 	return l.drainedAt != 0 && l.drainedAt >= since && now < l.drainedAt+2*collectMax
 }
@@ -180,7 +181,9 @@ func (l *Leaving) completeDrain(now unit.Millis, h jobid.Handle, to nodeset.Node
 		s.sendAfterAOF(nodeset.Of(to), s.enqueueMessage(h, left), fx)
 	}
 	s.sendAfterAOF(s.Table.Others(h), &wire.Dropped{ID: *j.ID(), Holders: s.Table.Others(h)}, fx)
-	l.drainedAt = now
+	if j.Retry() > 0 { // a node that stays also gives at-most-once jobs away, to each new leader
+		l.drainedAt = now
+	}
 	s.Table.HandOverKey(now, j.ID())
 	s.drop(now, h, fx)
 }

@@ -273,6 +273,42 @@ func TestMoveAfterLeavingWasCancelled(t *testing.T) {
 	require.Empty(t, m.Where())
 }
 
+// A former leader gives an at-most-once job to the next one. That does not keep it from telling a holder that a moved job has ended.
+func TestMovedJobEndsBeforeAnotherGoesToTheLeader(t *testing.T) {
+	t.Parallel()
+	m := storetest.NewMesh(t, 3)
+	n := m.Nodes[0]
+	once, _ := n.Add(m.Spec("q", "once", 1, 1, 0))
+	require.Len(t, n.Fetch("q", 1), 1)
+	n.Push("q")
+	old, _ := n.Add(m.Spec("a", "body", 2, 2, 300))
+	m.Pass(5)
+	holder, leader := m.HolderAndStranger(old)
+	m.Partition([]int{0}, []int{holder.Num})
+	require.True(t, n.Move("a", "b"))
+	n.Apply(func(s *protocol.Shard) { // as if the job had ended, and all holders of its new id knew that
+		id, _ := s.Table.Successor(&old)
+		protocol.Drop(s, m.Now, s.Table.Handle(&id), &n.Fx)
+	})
+
+	v := *n.S.Table.View()
+	v.Role = model.Follower
+	v.Leader = n.NumberOf(leader.Num)
+	n.S.SetView(&v)
+	n.Apply(func(s *protocol.Shard) {
+		s.Gathering.Offer(m.Now, model.WholeWalk(), &wire.Gather{Step: wire.AskAll, Round: 1}, nil, &n.Fx)
+		s.Gathering.SendWanted(m.Now, []jobid.ID{once}, &n.Fx)
+	})
+	m.Pass(5)
+	require.True(t, leader.S.Table.Lives(&once))
+	require.False(t, n.S.Table.Lives(&once))
+	require.True(t, holder.S.Table.Lives(&old))
+
+	m.Heal()
+	m.Pass(5000)
+	require.Equal(t, []string{"", "", ""}, m.States(old))
+}
+
 // A node that only looks for holders of a new job hears that one of them has moved it. It takes the new id like a holder.
 // Otherwise it would tell the others that the job is finished.
 func TestMoveWhileAnExternalNodeWaits(t *testing.T) {
