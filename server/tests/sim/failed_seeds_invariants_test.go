@@ -29,6 +29,7 @@ var failedWithInvariants = []failedGroup{
 	{"the check counted the lease of a job that a failed ADDJOB had withdrawn", Run, []uint64{1799500000000420}},
 	{"DEQUEUE kept the holders from hearing of a returned delivery, so one counted it as a try", Run, []uint64{1799500000000679}},
 	{"a node forgot a move, because it had given an at-most-once job to the leader", Run, []uint64{1799500000000750}},
+	{"the leader heard twice of a NACK at another holder, and ended the next lease", Run, []uint64{1799500000000667}},
 }
 
 func TestFailedSeedsWithInvariants(t *testing.T) {

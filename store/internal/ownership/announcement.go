@@ -229,7 +229,11 @@ func (d *Decision) formerOwnerMayMiss(a *Announcement) bool {
 
 // resolveConflict is called when another node is said to have a job that is queued here. The one with the older number gives way.
 func (d *Decision) resolveConflict(a *Announcement) {
-	if !a.isFresh() || d.leaderKeeps(a) {
+	if d.leaderKeeps(a) {
+		d.observe(a.Number) // or the same announcement, arriving by another way, would end the next lease
+		return
+	}
+	if !a.isFresh() {
 		return
 	}
 	if !d.isNewer(a) {

@@ -6,6 +6,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/disqo/disqo/store/internal/jobstate"
 	"github.com/disqo/disqo/store/internal/ownership"
 	"github.com/disqo/disqo/store/internal/protocol"
 	"github.com/disqo/disqo/store/internal/storetest"
@@ -372,6 +373,34 @@ func TestNackOfAnEarlierDeliveryFreesNoSlot(t *testing.T) {
 			protocol.OnLeased(s, m.Now, other, &wire.Leased{Location: at, BackingOff: true, ByClient: true}, &leader.Fx)
 		})
 		require.Len(t, leader.Fetch("q", 1), free, "the holder knows of %d redeliveries", redeliveries)
+	}
+}
+
+// The leader's answer to a NACK was late, so a holder has run that NACK too. The leader hears of it from a third node while the job is
+// queued, and from the holder itself after the next delivery.
+func TestNackThatIsAnnouncedTwiceFreesNoSlot(t *testing.T) {
+	t.Parallel()
+	for _, byClient := range []bool{true, false} { // the third node forwards the announcement, or answers a question
+		m := storetest.NewMesh(t, 3)
+		m.Lead(0)
+		leader := m.Nodes[0]
+		leader.SetRules(&model.Rules{Active: 1})
+		id, _ := leader.Add(m.Spec("q", "job", 3, 3, 10))
+		m.Pass(10)
+		require.Len(t, leader.Fetch("q", 1), 1)
+		require.True(t, leader.Nack(id, &protocol.Refusal{}))
+		m.Pass(10)
+
+		number := m.CopiesAt(id, 0).Number() + ownership.ClientWeight + 1
+		at := wire.Location{ID: id, Node: leader.NumberOf(1), Number: number, Left: 10_000, Counts: wire.Counts{Nacks: 2}}
+		receiveFrom(leader, 2, &wire.Queued{Location: at, ByClient: byClient})
+		require.Len(t, leader.Fetch("q", 1), 1)
+		receiveFrom(leader, 1, &wire.Queued{Location: at, ByClient: true})
+		m.Pass(10)
+		require.Zero(t, m.RequireOneOwner(t, id, jobstate.Leased))
+		leader.Add(m.Spec("q", "next", 3, 3, 10))
+		m.Pass(10)
+		require.Empty(t, leader.Fetch("q", 1))
 	}
 }
 
