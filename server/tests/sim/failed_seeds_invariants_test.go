@@ -30,6 +30,7 @@ var failedWithInvariants = []failedGroup{
 	{"DEQUEUE kept the holders from hearing of a returned delivery, so one counted it as a try", Run, []uint64{1799500000000679}},
 	{"a node forgot a move, because it had given an at-most-once job to the leader", Run, []uint64{1799500000000750}},
 	{"the leader heard twice of a NACK at another holder, and ended the next lease", Run, []uint64{1799500000000667}},
+	{"a holder that had missed a death brought back the reason of an earlier expiry", onlyPart((*sim).compareWithNodeDown), []uint64{1799500000000580}},
 }
 
 func TestFailedSeedsWithInvariants(t *testing.T) {

@@ -8,6 +8,7 @@ import (
 	"github.com/disqo/disqo/store/internal/protocol"
 	"github.com/disqo/disqo/store/internal/storetest"
 	"github.com/disqo/disqo/store/model"
+	"github.com/disqo/disqo/store/wire"
 )
 
 func expiredCount(r *storetest.Shard) uint64 { return r.S.Queues.Counts().Events[model.EventExpired] }
@@ -103,5 +104,36 @@ func TestExpiredJobCountsOnceInTheCluster(t *testing.T) {
 				require.Equal(t, 12, m.Nodes[1].S.Queues.Counts().Jobs[model.ClassDead])
 			}
 		}
+	}
+}
+
+// A holder misses the job's next death, and first hears of it in a question, which has no reason.
+func TestMissedDeathEndsAnExpiry(t *testing.T) {
+	t.Parallel()
+	m := storetest.NewMesh(t, 2)
+	for _, n := range m.Nodes {
+		n.SetRules(&model.Rules{KeepsExpired: true})
+	}
+	spec := m.Spec("q", "x", 2, 2, 60)
+	spec.TTL = 3
+	owner := m.Nodes[0]
+	id, _ := owner.Add(spec)
+	kick := func(s *protocol.Shard) { require.True(t, s.KickJob(m.Now, &id, &owner.Fx)) }
+	m.Pass(4000)
+	owner.Apply(kick)
+	m.Pass(100)
+	require.True(t, m.Attributes(id, 1).Expired)
+
+	m.Partition([]int{0}, []int{1})
+	owner.Apply(func(s *protocol.Shard) { require.True(t, s.Bury(m.Now, &id, protocol.Blame{}, &owner.Fx)) })
+	owner.Apply(kick)
+	question := wire.Wrap(&wire.WillQueue{ID: id, Attributes: owner.S.Table.AttributesWithoutReason(owner.S.Table.Handle(&id))})
+	holder := m.Nodes[1]
+	from, _ := storetest.MeshIndex{Mesh: m, Self: 1}.Number(owner.ID)
+	holder.Apply(func(s *protocol.Shard) { require.NoError(t, s.Receive(m.Now, from, question, &holder.Fx)) })
+	m.Heal()
+	m.Pass(60_000)
+	for node := range m.Nodes {
+		require.Empty(t, m.Attributes(id, node).Reason, "node %d", node)
 	}
 }

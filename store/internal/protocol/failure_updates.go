@@ -251,6 +251,9 @@ func (s *Shard) adoptGeneration(now unit.Millis, h jobid.Handle, from nodeset.No
 	j := s.Table.Slot(h)
 	c := s.Table.Copies(h)
 	wasKicked := r.attributes.Generation/2 > s.Table.Generation(h)/2
+	if diedAgain := (r.attributes.Generation+1)/2 > (s.Table.Generation(h)+1)/2; diedAgain && r.attributes.WithoutReason {
+		s.Table.ForgetExpiry(h) // as die has done at the sender; otherwise holders without a reason would adopt this one
+	}
 	var a *table.Attributes
 	s.Queues.Reorder(h, func() {
 		a = s.Table.AddAttributes(h)
