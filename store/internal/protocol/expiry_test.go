@@ -127,10 +127,7 @@ func TestMissedDeathEndsAnExpiry(t *testing.T) {
 	m.Partition([]int{0}, []int{1})
 	owner.Apply(func(s *protocol.Shard) { require.True(t, s.Bury(m.Now, &id, protocol.Blame{}, &owner.Fx)) })
 	owner.Apply(kick)
-	question := wire.Wrap(&wire.WillQueue{ID: id, Attributes: owner.S.Table.AttributesWithoutReason(owner.S.Table.Handle(&id))})
-	holder := m.Nodes[1]
-	from, _ := storetest.MeshIndex{Mesh: m, Self: 1}.Number(owner.ID)
-	holder.Apply(func(s *protocol.Shard) { require.NoError(t, s.Receive(m.Now, from, question, &holder.Fx)) })
+	receiveFrom(m.Nodes[1], 0, &wire.WillQueue{ID: id, Attributes: owner.S.Table.AttributesWithoutReason(owner.S.Table.Handle(&id))})
 	m.Heal()
 	m.Pass(60_000)
 	for node := range m.Nodes {
