@@ -100,9 +100,10 @@ func startMariaDB(t testing.TB) *server {
 	program := servertest.Need(t, "/usr/sbin/mariadbd")
 	s := newServer(t)
 	data := "--datadir=" + s.dir + "/data"
-	install := s.program("mariadb-install-db", "--no-defaults", data, "--auth-root-authentication-method=normal", "--skip-test-db")
+	temporary := "--tmpdir=" + s.dir // a server that starts deletes the temporary tables there, also those of other servers
+	install := s.program("mariadb-install-db", "--no-defaults", data, temporary, "--auth-root-authentication-method=normal", "--skip-test-db")
 	require.NoError(t, install.Run(), "%s", &s.log)
-	s.command = []string{program, "--no-defaults", data, "--bind-address=127.0.0.1", "--port=" + strconv.Itoa(s.port), "--socket=" + s.dir + "/socket",
+	s.command = []string{program, "--no-defaults", data, temporary, "--bind-address=127.0.0.1", "--port=" + strconv.Itoa(s.port), "--socket=" + s.dir + "/socket",
 		"--skip-name-resolve", "--transaction-isolation=READ-UNCOMMITTED", "--autocommit=0", "--default-time-zone=+05:00"}
 	s.start()
 	t.Cleanup(s.kill)
