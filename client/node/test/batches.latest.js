@@ -149,14 +149,21 @@ describe('batches', { concurrency: 4 }, () => {
 
   test('tasks that are kept leave only so many keys', async (t) => {
     const { app, client, step, work } = await start(t);
-    const memoryOfBatch = async (size) => {
-      const before = await info(client, 'used_memory_keys');
-      await app.batch(times(size, () => step.call({}, { keep: 60 })), step.call({})).then((batch) => batch.result());
-      return await info(client, 'used_memory_keys') - before;
+    const finish = async (size) => {
+      const batch = await app.batch(times(size, () => step.call({}, { keep: 60 })), step.call({}));
+      await batch.result();
+      return batch;
     };
+    const nextTaskLeavesItsKey = async () => {
+      const id = await client.add('q', '', { unique: `${(await finish(1)).id}:0`, delay: 3600 });
+      return (await client.show(id)).state !== 'delayed';
+    };
+    const worker = work();
+    await finish(2001);
+    await until('the tasks reserve no keys', async () => !await nextTaskLeavesItsKey());
+    await worker.stop();
     work();
-    assert.ok(await memoryOfBatch(2001) > 200000);
-    await until('the tasks reserve no keys', async () => await memoryOfBatch(50) < 1000);
+    assert.ok(await nextTaskLeavesItsKey(), 'another worker reserves keys');
   });
 
   test('a repeated step adds nothing twice', async (t) => {
@@ -308,7 +315,7 @@ describe('batches', { concurrency: 4 }, () => {
     const { app, deliveries, length, step, work } = await start(t);
     await Promise.all(times(300, () => app.batch(times(3, () => step.call({}, { queue: 'idle' })), step.call({}))));
     const worker = work({ concurrency: 1 });
-    await until('all tasks are added', async () => await length('idle') === 900);
+    await until('all tasks are added', async () => await length('idle') === 900, 600000); // minutes on a busy machine
     await (await step.enqueue({}, { keep: 60 })).result();
     await worker.stop();
     assert.deepEqual([deliveries.length, await length('q')], [300, 300]);

@@ -18,14 +18,14 @@ const quiet = { warn() {}, error() {} };
 const drawnPorts = new Set();
 
 /** Waits for a condition, and returns its value. */
-async function until(what, condition) {
-  for (const end = Date.now() + LIMIT_MS; Date.now() < end; await sleep(20)) {
+async function until(what, condition, limitMs = LIMIT_MS) {
+  for (const end = Date.now() + limitMs; Date.now() < end; await sleep(20)) {
     const value = await condition();
     if (value) {
       return value;
     }
   }
-  throw new Error(`not within ${LIMIT_MS} ms: ${what}`);
+  throw new Error(`not within ${limitMs} ms: ${what}`);
 }
 
 async function isFree(port) {

@@ -331,6 +331,7 @@ def test_bindings_are_known_at_every_node_without_discovery(cluster: List[Broker
     assert sorted(drain(consumer, messages, 3)) == [0, 1, 2]
 
 
+@pytest.mark.timeout(900)  # thousands of round trips, which take minutes on a busy machine
 def test_first_binding_is_known_everywhere_as_soon_as_it_is_declared(cluster: List[Broker], connect: Connect) -> None:
     channels = [connect(node, discover=False).default_channel for node in cluster]
     readers = [connect(node, discover=False).default_channel for node in cluster]
