@@ -15,8 +15,7 @@ import (
 func TestRestMQUnreadElementReturns(t *testing.T) {
 	t.Parallel()
 	for _, policy := range []string{"roundrobin", "broadcast"} {
-		// After so large a job, a slow AOF can be out of space for seconds. A return would then wait for the end of the lease.
-		s := start(t, "--max-job-size", "64mb", "--appendonly", "no")
+		s := start(t, "--max-job-size", "64mb")
 		s.setPolicy("q", policy)
 		for _, open := range []func(string) mqReader{s.stream, s.socket} {
 			r := open("q")

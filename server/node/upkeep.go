@@ -8,15 +8,17 @@ import (
 // Upkeep is work that has no exact time. RunDue does it up to ten times a second. The node wakes up for it only while
 // HasUpkeep is true.
 
-// HasUpkeep reports whether the node has queues or peers, looks for peers, or is short of memory.
+// HasUpkeep reports whether the node has queues or peers, looks for peers, is short of memory, or has postponed a change.
 func (n *Node) HasUpkeep() bool {
-	return n.Shards.QueueQuota.Taken() > 0 || n.Peers.Size() > 1 || n.Shards.IsCrowded() || !n.Peers.Standalone() || n.Leader.HasLists()
+	return n.Shards.QueueQuota.Taken() > 0 || n.Peers.Size() > 1 || n.Shards.IsCrowded() || !n.Peers.Standalone() || n.Leader.HasLists() ||
+		n.Shards.HasPostponed()
 }
 
 // upkeep gives each part its turn.
 func (n *Node) upkeep(now unit.Millis) {
 	n.AOF.RecordClock(persistence.LongOpen)
 	n.Time.Compare(now)
+	n.Shards.RunPostponed()
 	n.Queues.DropIdle(n.options.Watched)
 	n.Recovery.ForgetRemoved()
 	n.Recovery.ReviewLoaded()

@@ -55,6 +55,9 @@ func (in *Intake) takeMessage(sh *shards.Shard, from nodeset.Node, e wire.Envelo
 		return in.takesCopies() && in.takeCopy(sh, from, e, &m.Copy)
 	case *wire.YourJob:
 		return in.takeHandover(sh, from, e, m)
+	case *wire.GiveBack: // the sender does not repeat it
+		in.shards.OnJobEventually(m.ID, func(s *store.Shard, now unit.Millis, fx *model.Effects) { _ = s.Receive(now, from, e, fx) })
+		return true
 	}
 	need, ok := in.spaceFor(e.Message)
 	return ok && in.shards.Apply(sh, need, &shards.AOFPos{}, func(s *store.Shard, now unit.Millis, fx *model.Effects) { _ = s.Receive(now, from, e, fx) }) == nil

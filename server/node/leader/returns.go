@@ -4,7 +4,6 @@ import (
 	"slices"
 	"sync"
 
-	"github.com/disqo/disqo/server/node/shards"
 	"github.com/disqo/disqo/store"
 	"github.com/disqo/disqo/store/jobid"
 	"github.com/disqo/disqo/store/model"
@@ -46,7 +45,7 @@ func (l *Leader) GiveBack(id *jobid.ID, lease unit.Millis, turn uint8) {
 }
 
 func (l *Leader) giveBack(r *returned) {
-	_ = l.shards.OnJob(&r.id, &shards.AOFPos{}, func(s *store.Shard, now unit.Millis, fx *model.Effects) {
+	l.shards.OnJobEventually(r.id, func(s *store.Shard, now unit.Millis, fx *model.Effects) {
 		s.GiveBackToLeader(now, &r.id, r.lease, r.turn, fx)
 	})
 }

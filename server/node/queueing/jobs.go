@@ -54,13 +54,10 @@ func (qs *Queues) DeleteUnfinished(id *jobid.ID, logged *shards.AOFPos) (ok bool
 	return ok, err
 }
 
-// Return takes back a delivery that never reached its consumer, and reports whether it did. lease and turn are
-// NextQueue and Turn of the delivered job. If the AOF has no space, the job is queued again when its lease ends.
-func (qs *Queues) Return(id *jobid.ID, lease unit.Millis, turn uint8) (ok bool) {
-	_ = qs.shards.OnJob(id, &shards.AOFPos{}, func(s *store.Shard, now unit.Millis, fx *model.Effects) {
-		ok = s.Return(now, id, lease, turn, fx)
-	})
-	return ok
+// Return takes back a delivery that never reached its consumer, as soon as the AOF has space for that. lease and turn are
+// NextQueue and Turn of the delivered job.
+func (qs *Queues) Return(id jobid.ID, lease unit.Millis, turn uint8) {
+	qs.shards.OnJobEventually(id, func(s *store.Shard, now unit.Millis, fx *model.Effects) { s.Return(now, &id, lease, turn, fx) })
 }
 
 // FreeKeptKey frees the unique key that this node keeps of a job that has ended.

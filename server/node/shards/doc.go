@@ -9,6 +9,7 @@
 //	busy.go           how a command waits for the queues of such work
 //	replacement.go    other nodes hear of removals only after the additions that replace them
 //	journal.go        positions in the AOF, and the space that a change reserves there
+//	postponed.go      changes that wait for such space
 //	post.go           send the messages of a change
 //	turns.go          large bodies and results wait for their turn on a link
 //	thaw.go           the first change after the process has stood still

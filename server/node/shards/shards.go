@@ -68,6 +68,7 @@ type state struct {
 	defrag          defrag
 	long            longWork
 	turns           turns
+	postponed       postponed
 	thaws           atomic.Uint64 // see ThawMark
 }
 

@@ -47,7 +47,7 @@ func (d *Delivery) Return(n *node.Node) {
 	if d.forwarded {
 		n.Leader.GiveBack(&d.id, d.Lease, d.Turn)
 	} else {
-		n.Queues.Return(&d.id, d.Lease, d.Turn)
+		n.Queues.Return(d.id, d.Lease, d.Turn)
 	}
 }
 
