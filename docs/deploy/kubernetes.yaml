@@ -175,7 +175,7 @@ spec:
               - configMap: {name: disqo}
               - secret: {name: disqo}
   # The volume holds the node's identity and its append-only file. Allow three times
-  # maxmemory, plus three times aof-segment-size.
+  # maxmemory, plus four times aof-segment-size.
   volumeClaimTemplates:
     - metadata:
         name: data
