@@ -24,7 +24,7 @@ import (
 )
 
 // version is that of the broker. A release sets it.
-var version = "0.7.0"
+var version = "0.8.0"
 
 // Exit codes.
 const (

@@ -25,7 +25,7 @@ import (
 )
 
 // version is the release. The linker sets it.
-var version = "0.7.0"
+var version = "0.8.0"
 
 func main() {
 	if c, _ := findCommand(os.Args[1:]); c == nil {
