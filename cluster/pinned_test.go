@@ -12,6 +12,9 @@ import (
 	"github.com/disqo/disqo/store/wire/wiretest"
 )
 
+// versionOf07 is the only version of the protocol that nodes of 0.7 speak.
+const versionOf07 = 1
+
 func TestPinnedMeta(t *testing.T) {
 	t.Parallel()
 	for name, m := range map[string]meta{
@@ -19,15 +22,14 @@ func TestPinnedMeta(t *testing.T) {
 		"isolated":   {isolated: true},
 		"removed":    {removed: true},
 		"forgot you": {forgotYou: true},
-		"since 0.5":  {},
+		"plain":      {},
 		"IPv6":       {ip: netip.IPv6Loopback()},
 		"host name":  {hostname: "host"},
 		"all parts":  {port: 2, bus: 3, tls: 4, sentinel: 5, epoch: 6, metEpoch: 7, ip: netip.MustParseAddr("127.0.0.8"), zone: "zone", hostname: "host"},
 	} {
-		m.outdated = name != "since 0.5" // so that each example sets one flag
-		m.low = versionLow
-		m.high = versionHigh
-		wiretest.Message(t, "meta, "+name, m, m.append(nil), decodeMeta)
+		m.low = versionOf07
+		m.high = versionOf07
+		wiretest.Message(t, "meta of 0.7, "+name, m, m.append(nil), decodeMeta)
 	}
 }
 
@@ -47,8 +49,8 @@ func TestPinnedMessages(t *testing.T) {
 		}},
 	} {
 		m.id = sender
-		m.meta = meta{low: versionLow, high: versionHigh, outdated: true}
-		wiretest.Message(t, "message, "+name, m, m.encode(), decodeMessage)
+		m.meta = meta{low: versionOf07, high: versionOf07}
+		wiretest.Message(t, "message of 0.7, "+name, m, m.encode(), decodeMessage)
 	}
 	voters := quorum.Voters{Version: 1, Term: 2, Old: []nodeset.ID{{3}}, New: []nodeset.ID{{3}, {4}}}
 	wiretest.Text(t, "voters", voters.String())

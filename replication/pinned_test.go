@@ -22,6 +22,8 @@ func TestPinnedHandshake(t *testing.T) {
 	}
 	wiretest.Bytes(t, "close", appendCloseFrame(nil, "why"))
 	wiretest.Bytes(t, "frame types", []byte{typeHello, typePing, typePong, typeClose, typeRenew, FirstType})
+	wiretest.Bytes(t, "detour", numberFrame(typeDetour, 1))
+	wiretest.Bytes(t, "pong", numberFrame(typePong, 1))
 }
 
 func TestPinnedPing(t *testing.T) {

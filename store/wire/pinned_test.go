@@ -19,6 +19,7 @@ func TestPinnedNumbers(t *testing.T) {
 		}
 	}
 	wiretest.Text(t, "kind that announces tagged fields", fmt.Sprint(uint8(KindTagged)))
+	wiretest.Text(t, "kind that announces WORKING BODY", fmt.Sprint(uint8(KindSave)))
 	wiretest.Text(t, "kind's bit for tagged fields", fmt.Sprint(uint8(Tagged)))
 	for name, values := range map[string]any{
 		"Op":        []Op{OpAck, OpFastAck, OpNack, OpBury, OpWorking, OpKick, OpEnqueue, OpDequeue, OpPromote, OpDiscard, OpLook},
@@ -174,6 +175,8 @@ func TestPinnedCommands(t *testing.T) {
 	pinWithFlags(t, "COMMAND question", &Request{Round: 1, Jobs: []Target{{ID: jobid.ID{2}, Token: 3, Seq: 4}}}, question)
 	nack := &Request{Command: Command{Op: OpNack, Delay: -1, Worker: "worker", Priority: 5, Text: []byte("why"), Body: []byte("body"), TTL: 6}}
 	wiretest.Message(t, "COMMAND texts", nack, nack.Append(nil), question)
+	save := &Request{Op: OpWorking, Body: []byte("body"), SentAt: 7}
+	wiretest.Message(t, "COMMAND that saves a body", save, save.Append(nil), question)
 	pinWithFlags(t, "COMMAND answer", &Results{Round: 1, Error: "ERR", Jobs: []Result{{Role: Owner, Value: 3, Generation: 4, Number: 5}}}, answer)
 	pinWithFlags(t, "COMMAND details", &Results{Details: []Detail{{Queue: "q", Size: 1, Reason: []byte("why"), State: 2, Generation: 3, Number: 4}}}, answer)
 	pinWithFlags(t, "COMMAND lease check", LeaseCheck{{ID: jobid.ID{1}, Token: 2, Tie: Tie{Consumer: 3, Stream: 4, Place: 5}}}, DecodeLeaseCheck)
