@@ -42,6 +42,8 @@ type Identity struct {
 	peers  []Member
 	roster savedRoster
 	stored bool // the id is on disk
+
+	aofMark string // see SetAOFMark
 }
 
 // OpenIdentity reads the identity from the file at path. If there is no file, it creates a new identity. Close
@@ -99,6 +101,9 @@ func (i *Identity) parse(text string) error {
 		line = strings.TrimSpace(line)
 		if voters, ok := strings.CutPrefix(line, votersPrefix); ok {
 			i.voters.Store(&voters)
+		}
+		if mark, ok := strings.CutPrefix(line, aofMarkPrefix); ok {
+			i.aofMark = mark
 		}
 		if line == "" || strings.HasPrefix(line, "vars") {
 			i.roster.parse(line)
@@ -223,6 +228,9 @@ func (i *Identity) text() string {
 	}
 	if voters := i.Voters(); voters != "" {
 		b.WriteString(votersPrefix + voters + "\n")
+	}
+	if i.aofMark != "" {
+		b.WriteString(aofMarkPrefix + i.aofMark + "\n")
 	}
 	b.WriteString(formatNames(i.peers))
 	b.WriteString(i.roster.format())

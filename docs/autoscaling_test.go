@@ -48,7 +48,7 @@ func (p *prometheus) awaitJobs(queued, leased int) {
 // On three nodes, the query counts each job that needs a handler once.
 func TestAutoscaling(t *testing.T) {
 	t.Parallel()
-	nodes := servertest.Cluster(t, 3, "--http-port", "0", "--cluster-node-timeout", "4000")
+	nodes := servertest.Cluster(t, 3, "--http-port", "any", "--cluster-node-timeout", "4000")
 	a := nodes[0].Dial(t)
 	b := nodes[1].Dial(t)
 	c := nodes[2].Dial(t)
@@ -104,7 +104,7 @@ func TestAutoscaling(t *testing.T) {
 // A long job counts after its empty queue has disappeared.
 func TestAutoscalingWithLongJob(t *testing.T) {
 	t.Parallel()
-	srv := servertest.StartManual(t, "--http-port", "0")
+	srv := servertest.StartManual(t, "--http-port", "any")
 	c := srv.Dial(t)
 	p := watch(t, c)
 	id := c.Job("mail", "x", "RETRY", "3600")
@@ -121,7 +121,7 @@ func TestAutoscalingWithLongJob(t *testing.T) {
 // Among too many queues, one without series may have jobs all the same.
 func TestAutoscalingWithManyQueues(t *testing.T) {
 	t.Parallel()
-	c := servertest.Start(t, "--http-port", "0").Dial(t)
+	c := servertest.Start(t, "--http-port", "any").Dial(t)
 	p := watch(t, c)
 	for i := range 501 {
 		c.Job(fmt.Sprint("unused", i), "x")

@@ -14,7 +14,7 @@ import (
 // The alert follows CONFIG SET and ACL SETUSER, and leaves time for a rolling restart.
 func TestConfigAlert(t *testing.T) {
 	t.Parallel()
-	nodes := servertest.Cluster(t, 2, "--http-port", "0")
+	nodes := servertest.Cluster(t, 2, "--http-port", "any")
 	a := nodes[0].Dial(t)
 	b := nodes[1].Dial(t)
 	p := watch(t, a, b)

@@ -36,7 +36,7 @@ func fail(t *testing.T, c *servertest.Client, queue string) {
 // The alert about failures lasts while the jobs back off. It ignores a single failure, and a few among many successes.
 func TestFailureAlert(t *testing.T) {
 	t.Parallel()
-	nodes := servertest.Cluster(t, 2, "--http-port", "0")
+	nodes := servertest.Cluster(t, 2, "--http-port", "any")
 	a := nodes[0].Dial(t)
 	b := nodes[1].Dial(t)
 	p := watch(t, a, b)
@@ -82,7 +82,7 @@ func TestFailureAlert(t *testing.T) {
 func TestNotJoinedAlert(t *testing.T) {
 	t.Parallel()
 	stranger := servertest.Start(t, "--cluster-name", "another")
-	srv := servertest.Start(t, "--http-port", "0", "--join", "127.0.0.1:7711@"+stranger.Dial(t).Info("cluster", "cluster_bus_port"))
+	srv := servertest.Start(t, "--http-port", "any", "--join", "127.0.0.1:7711@"+stranger.Dial(t).Info("cluster", "cluster_bus_port"))
 	c := srv.Dial(t)
 	require.Equal(t, "1", c.Info("cluster", "cluster_unjoined"))
 	p := watch(t, c)
@@ -102,7 +102,7 @@ func TestBacklogAlert(t *testing.T) {
 	t.Parallel()
 	const backlog = "DisqoBacklogWithoutConsumers"
 	start := func(t *testing.T, jobs int, body string) (*servertest.Server, *servertest.Client, *prometheus) {
-		srv := servertest.Start(t, "--http-port", "0")
+		srv := servertest.Start(t, "--http-port", "any")
 		c := srv.Dial(t)
 		for range jobs {
 			c.Job("mail", body, "REPLICATE", "1")
@@ -177,7 +177,7 @@ func TestBacklogAlert(t *testing.T) {
 	})
 	t.Run("consumers are at another node", func(t *testing.T) {
 		t.Parallel()
-		nodes := servertest.Cluster(t, 2, "--http-port", "0")
+		nodes := servertest.Cluster(t, 2, "--http-port", "any")
 		a := nodes[0].Dial(t)
 		b := nodes[1].Dial(t)
 		for range 200 {
@@ -197,7 +197,7 @@ func TestBacklogAlert(t *testing.T) {
 // The other alerts fire when they should, and not before.
 func TestAlerts(t *testing.T) {
 	t.Parallel()
-	nodes := servertest.Cluster(t, 2, "--http-port", "0", "--appendonly", "yes", "--maxmemory", "1mb")
+	nodes := servertest.Cluster(t, 2, "--http-port", "any", "--appendonly", "yes", "--maxmemory", "1mb")
 	c := nodes[0].Dial(t)
 	other := nodes[1].Dial(t)
 	p := watch(t, c, other)
@@ -234,7 +234,7 @@ func TestAlerts(t *testing.T) {
 func TestExpiryAlert(t *testing.T) {
 	t.Parallel()
 	const alert = "DisqoJobsExpire"
-	c := servertest.Start(t, "--http-port", "0").Dial(t)
+	c := servertest.Start(t, "--http-port", "any").Dial(t)
 	p := watch(t, c)
 	expired := 0
 	expire := func(queue string) {
@@ -270,7 +270,7 @@ func TestExpiryAlert(t *testing.T) {
 func TestAlertsOfSettings(t *testing.T) {
 	t.Parallel()
 	start := func(t *testing.T, settings ...string) (*servertest.Client, *prometheus) {
-		c := servertest.Start(t, "--http-port", "0").Dial(t)
+		c := servertest.Start(t, "--http-port", "any").Dial(t)
 		require.Equal(t, "+OK\r\n", c.Do(append([]string{"QSET", "mail"}, settings...)...))
 		return c, watch(t, c)
 	}
@@ -313,7 +313,7 @@ func TestAlertsOfSettings(t *testing.T) {
 // Each expression of the Grafana dashboard finds something, when there is something.
 func TestPanels(t *testing.T) {
 	t.Parallel()
-	nodes := servertest.Cluster(t, 2, "--http-port", "0", "--appendonly", "yes", "--maxmemory", "64mb")
+	nodes := servertest.Cluster(t, 2, "--http-port", "any", "--appendonly", "yes", "--maxmemory", "64mb")
 	c := nodes[0].Dial(t)
 	work := func() {
 		for range 10 {
@@ -346,7 +346,7 @@ func TestPanels(t *testing.T) {
 // the configuration that alerts.yml asks for is one.
 func TestPrometheusTakesIt(t *testing.T) {
 	t.Parallel()
-	c := servertest.Start(t, "--http-port", "0", "--appendonly", "yes").Dial(t)
+	c := servertest.Start(t, "--http-port", "any", "--appendonly", "yes").Dial(t)
 	for _, name := range []string{"mail", "", "\xff", `"\xff"`, "a\nb", "\x00"} {
 		c.Job(name, "x", "REPLICATE", "1")
 	}

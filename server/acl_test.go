@@ -203,7 +203,7 @@ func TestUserSeesOnlyItsQueues(t *testing.T) {
 // A long poll over HTTP ends when the user loses the right to it.
 func TestLostRightEndsLongPoll(t *testing.T) {
 	t.Parallel()
-	srv := servertest.Start(t, "--http-port", "0", "--user", "alice", "on", ">pw", "~mail", "+@consume")
+	srv := servertest.Start(t, "--http-port", "any", "--user", "alice", "on", ">pw", "~mail", "+@consume")
 	root := srv.Dial(t)
 	base := "http://127.0.0.1:" + root.Info("server", "http_port")
 	for _, rules := range [][]string{{"-getjob"}, {"resetkeys"}, {"off"}} {
@@ -291,7 +291,7 @@ func TestACLLog(t *testing.T) {
 
 func TestUsersOverHTTP(t *testing.T) {
 	t.Parallel()
-	srv := servertest.Start(t, "--http-port", "0", "--user", "mailer", "on", ">pw", "~mail", "+@produce", "+@consume",
+	srv := servertest.Start(t, "--http-port", "any", "--user", "mailer", "on", ">pw", "~mail", "+@produce", "+@consume",
 		"--user", "watcher", "on", ">pw", "~*", "+@inspect", "--user", "some", "on", ">pw", "~mail", "+@inspect", "--requirepass", "root")
 	root := srv.Dial(t)
 	require.Equal(t, ok, root.Do("AUTH", "root"))

@@ -29,7 +29,7 @@ func auditLines(log *servertest.Log) (lines []string) {
 // The leader and a follower each log the commands of their own clients, once.
 func TestAuditLog(t *testing.T) {
 	t.Parallel()
-	directives := strings.Fields("--http-port 0 --beanstalk-port any --beanstalk-user ann --user ann on >swordfish ~* +@all")
+	directives := strings.Fields("--http-port any --beanstalk-port any --beanstalk-user ann --user ann on >swordfish ~* +@all")
 	a := servertest.Start(t, directives...)
 	b := servertest.Start(t, directives...)
 	servertest.Join(t, a, b)

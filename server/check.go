@@ -22,7 +22,7 @@ var errNoListener = errors.New("no client could reach this broker: set port (0 i
 // Check finds errors that config.Load cannot find: directives that need each other, renamed commands that do not exist,
 // and certificates that cannot be read. It does not check whether ports are free.
 func Check(cfg *config.Config) error {
-	if cfg.Port == 0 && !cfg.ServesTLS() && cfg.UnixSocket == "" && cfg.HTTPPort < 0 && cfg.BeanstalkPort == 0 {
+	if cfg.Port == 0 && !cfg.ServesTLS() && cfg.UnixSocket == "" && !cfg.ServesHTTP() && cfg.BeanstalkPort == 0 {
 		return errNoListener
 	}
 	if cfg.SentinelPort != 0 && cfg.Port == 0 && !cfg.ServesTLS() {
@@ -49,19 +49,20 @@ func Check(cfg *config.Config) error {
 
 // CheckStart validates a configuration, and finds what would stop this user from starting the broker on this machine. The broker
 // may be running already, so CheckStart neither takes its ports nor touches its files.
-func CheckStart(cfg *config.Config) error {
+func CheckStart(set *config.Set) error {
+	cfg := set.Get()
 	hosts, err := bind.Hosts(cfg.Bind)
 	for _, host := range hosts {
 		err = cmp.Or(err, bind.Check(host))
 	}
-	return cmp.Or(Check(cfg), err, checkPorts(cfg), checkPaths(cfg), checkSharedPaths(cfg))
+	return cmp.Or(Check(cfg), err, checkPorts(cfg), checkPaths(cfg), checkSharedPaths(cfg), broker.CheckAOFMark(set, nil))
 }
 
 // checkPorts returns an error if two listeners would have the same port.
 func checkPorts(cfg *config.Config) error {
 	tlsPort := 0
 	if cfg.ServesTLS() && !cfg.OnlyTLS() {
-		tlsPort = cmp.Or(cfg.TLSPort, config.AnyPort)
+		tlsPort = cfg.TLSPort
 	}
 	bus, err := broker.BusPort(cfg, cmp.Or(cfg.Port, tlsPort), 0)
 	if err != nil {

@@ -23,7 +23,7 @@ const longPoll = "POST /v1/queues/q/jobs:get?wait=20s HTTP/1.1\r\nHost: 127.0.0.
 // this counts as its first delivery. This also holds for at-most-once jobs.
 func TestJobAfterDisconnectGoesToNextConsumer(t *testing.T) {
 	// Not parallel: a process that another test forks would keep the closed socket open until it runs its program.
-	srv := servertest.Start(t, "--http-port", "0")
+	srv := servertest.Start(t, "--http-port", "any")
 	root := srv.Dial(t)
 	web := "127.0.0.1:" + root.Info("server", "http_port")
 	for i := range 50 {
@@ -51,7 +51,7 @@ func TestJobAfterDisconnectGoesToNextConsumer(t *testing.T) {
 // A job that has arrived at its client is not delivered again, however the connection ends later.
 func TestReceivedJobIsNotDeliveredAgain(t *testing.T) {
 	t.Parallel()
-	srv := servertest.Start(t, "--http-port", "0")
+	srv := servertest.Start(t, "--http-port", "any")
 	root := srv.Dial(t)
 	web := "127.0.0.1:" + root.Info("server", "http_port")
 	get := string(servertest.Command("GETJOB", "NOHANG", "FROM", "q"))

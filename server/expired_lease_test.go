@@ -60,7 +60,7 @@ func TestNackOnSharedConnections(t *testing.T) {
 // Over HTTP, too, a NACK after the lease has expired changes nothing. Each worker keeps its own connection.
 func TestNackAfterLeaseExpiryOverHTTP(t *testing.T) {
 	t.Parallel()
-	s := servertest.StartManual(t, "--http-port", "0")
+	s := servertest.StartManual(t, "--http-port", "any")
 	c := s.Dial(t)
 	base := "http://127.0.0.1:" + c.Info("server", "http_port")
 	worker := func() func(path string) string {

@@ -25,7 +25,7 @@ const (
 
 // listenHTTP opens the sockets for HTTP, if the configuration has an http-port.
 func (s *Server) listenHTTP(cfg *config.Config) error {
-	if cfg.HTTPPort < 0 {
+	if !cfg.ServesHTTP() {
 		return nil
 	}
 	var err error

@@ -29,7 +29,7 @@ type limited struct {
 }
 
 func newLimited(t *testing.T) *limited {
-	l := &limited{t: t, nodes: servertest.Cluster(t, 2, "--http-port", "0", "--slowlog-log-slower-than", "0",
+	l := &limited{t: t, nodes: servertest.Cluster(t, 2, "--http-port", "any", "--slowlog-log-slower-than", "0",
 		"--user", "mailer", "on", ">pw", "~mail", "~db1:mail", "&*", "+@all")}
 	for _, n := range l.nodes {
 		l.root = append(l.root, n.Dial(t))

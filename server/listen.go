@@ -45,7 +45,7 @@ func (s *Server) listen(cfg *config.Config) (err error) {
 	return s.listenUnix(cfg.Path(cfg.UnixSocket), fs.FileMode(cfg.UnixSocketPerm))
 }
 
-// listenTCP listens on a port of each host that the words of bind name. If want is 0 or AnyPort, the first
+// listenTCP listens on a port of each host that the words of bind name. If want is AnyPort, the first
 // host gets a free port, and the other hosts get the same one. listenTCP returns that port. The caller must close the
 // listeners, even after an error.
 func (s *Server) listenTCP(words []string, want int, directive string) (all []net.Listener, port int, err error) {

@@ -42,7 +42,7 @@ func TestNackBody(t *testing.T) {
 
 func TestNackBodyOverHTTP(t *testing.T) {
 	t.Parallel()
-	c := servertest.Start(t, "--http-port", "0").Dial(t)
+	c := servertest.Start(t, "--http-port", "any").Dial(t)
 	base := "http://127.0.0.1:" + c.Info("server", "http_port") + "/v1/jobs"
 	id := c.Job("q", "first", "TTL", "600")
 	nack := func(fields string) string { return `{"nack":[{"id":"` + id + `",` + fields + `}]}` }

@@ -73,7 +73,7 @@ func TestProxyHeaderClosesTheConnection(t *testing.T) {
 		"1, unknown": "PROXY UNKNOWN\r\n",
 		"2":          "\r\n\r\n\x00\r\nQUIT\n\x21\x11\x00\x0c\x7f\x00\x00\x01\x7f\x00\x00\x01\x9c\x40\x1e\x1f",
 	} {
-		srv := servertest.Start(t, "--http-port", "0", "--tls-port", "0", "--tls-cert-file", cert, "--tls-key-file", key)
+		srv := servertest.Start(t, "--http-port", "any", "--tls-port", "any", "--tls-cert-file", cert, "--tls-key-file", key)
 		send := func(port int, request string) string {
 			c := servertest.Dial(t, net.JoinHostPort("127.0.0.1", strconv.Itoa(port)))
 			c.Send(header + request)

@@ -52,7 +52,7 @@ func TestSlowCommandKeepsItsClient(t *testing.T) {
 func TestStopWhileAnElementIsRead(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
-	directives := []string{"--dir", dir, "--appendonly", "yes", "--http-port", "0", "--max-job-size", "64mb"}
+	directives := []string{"--dir", dir, "--appendonly", "yes", "--http-port", "any", "--max-job-size", "64mb"}
 	s := servertest.Start(t, directives...)
 	c := s.Dial(t)
 	c.Job("q", strings.Repeat("x", 32<<20), "RETRY", "1")

@@ -20,7 +20,7 @@ import (
 func startTLS(t *testing.T, ca *servertest.Authority, directives ...string) (srv *servertest.Server, addr string) {
 	t.Helper()
 	cert, key := ca.Issue("broker")
-	srv = servertest.Start(t, append([]string{"--tls-port", "0", "--tls-cert-file", cert, "--tls-key-file", key}, directives...)...)
+	srv = servertest.Start(t, append([]string{"--tls-port", "any", "--tls-cert-file", cert, "--tls-key-file", key}, directives...)...)
 	return srv, "127.0.0.1:" + srv.Dial(t).Info("server", "tls_port")
 }
 
@@ -71,7 +71,7 @@ func TestTLSOnly(t *testing.T) {
 	ca := servertest.NewAuthority(t)
 	cert, key := ca.Issue("broker")
 	port := strconv.Itoa(process.FreePort())
-	srv := servertest.Start(t, "--port", port, "--cluster-port", "0", "--tls-port", port, "--tls-cert-file", cert, "--tls-key-file", key)
+	srv := servertest.Start(t, "--port", port, "--cluster-port", "any", "--tls-port", port, "--tls-cert-file", cert, "--tls-key-file", key)
 	require.Equal(t, pong, servertest.DialTLS(t, srv.Addr, ca.Client("")).Do("PING"))
 	require.Len(t, srv.Broker.Addrs(), 1)
 }
@@ -107,9 +107,9 @@ func TestTLSNeedsFiles(t *testing.T) {
 	ca := servertest.NewAuthority(t)
 	cert, key := ca.Issue("broker")
 	for want, directives := range map[string][]string{
-		"tls-port needs tls-cert-file and tls-key-file": {"--tls-port", "0", "--tls-cert-file", cert},
-		"tls-auth-clients yes needs tls-ca-cert-file":   {"--tls-port", "0", "--tls-cert-file", cert, "--tls-key-file", key, "--tls-auth-clients", "yes"},
-		"no such file or directory":                     {"--tls-port", "0", "--tls-cert-file", cert, "--tls-key-file", key + "x"},
+		"tls-port needs tls-cert-file and tls-key-file": {"--tls-port", "any", "--tls-cert-file", cert},
+		"tls-auth-clients yes needs tls-ca-cert-file":   {"--tls-port", "any", "--tls-cert-file", cert, "--tls-key-file", key, "--tls-auth-clients", "yes"},
+		"no such file or directory":                     {"--tls-port", "any", "--tls-cert-file", cert, "--tls-key-file", key + "x"},
 	} {
 		_, err := newBroker(t, nil, append([]string{"--bind", "127.0.0.1", "--port", "any", "--dir", t.TempDir()}, directives...)...)
 		require.ErrorContains(t, err, want)
@@ -162,7 +162,7 @@ func TestPipelineBeforeAuthOverTLS(t *testing.T) {
 	t.Parallel()
 	ca := servertest.NewAuthority(t)
 	cert, key := ca.Issue("broker")
-	srv := servertest.Start(t, "--requirepass", "pw", "--tls-port", "0", "--tls-cert-file", cert, "--tls-key-file", key)
+	srv := servertest.Start(t, "--requirepass", "pw", "--tls-port", "any", "--tls-cert-file", cert, "--tls-key-file", key)
 	root := srv.Dial(t)
 	require.Equal(t, ok, root.Do("AUTH", "pw"))
 	for _, c := range []*servertest.Client{srv.Dial(t), servertest.DialTLS(t, "127.0.0.1:"+root.Info("server", "tls_port"), ca.Client(""))} {
@@ -192,7 +192,7 @@ func TestAuthTimeoutStartsAfterHandshake(t *testing.T) {
 	servertest.Virtual(t, func(t *testing.T) {
 		ca := servertest.NewAuthority(t)
 		cert, key := ca.Issue("broker")
-		srv := servertest.Start(t, "--requirepass", "pw", "--auth-timeout", "1", "--tls-port", "0", "--tls-cert-file", cert, "--tls-key-file", key)
+		srv := servertest.Start(t, "--requirepass", "pw", "--auth-timeout", "1", "--tls-port", "any", "--tls-cert-file", cert, "--tls-key-file", key)
 		root := srv.Dial(t)
 		require.Equal(t, ok, root.Do("AUTH", "pw"))
 		nc, err := servertest.Connect(t.Context(), t, srv.IP().String()+":"+root.Info("server", "tls_port"))

@@ -23,9 +23,6 @@ func (s *Server) welcome(cfg *config.Config, plain []net.Addr) {
 		host, port := reachable(s.httpListeners[0].Addr().(*net.TCPAddr))
 		s.Log.Info("the dashboard is at http://" + net.JoinHostPort(host, port) + "/")
 	}
-	if !cfg.HasProfile() {
-		s.Log.Info("for real work, start with --profile production: jobs are then kept on disk, back off after a failure, and stay as dead jobs when they expire")
-	}
 }
 
 // loopback is the host to which redis-cli connects by default.

@@ -107,7 +107,7 @@ func TestWorkingBodyAndMemory(t *testing.T) {
 
 func TestWorkingBodyOverHTTP(t *testing.T) {
 	t.Parallel()
-	c := servertest.Start(t, "--http-port", "0", "--max-job-size", "1kb").Dial(t)
+	c := servertest.Start(t, "--http-port", "any", "--max-job-size", "1kb").Dial(t)
 	base := "http://127.0.0.1:" + c.Info("server", "http_port") + "/v1/jobs/"
 	id := c.Job("q", "first")
 	delivery := url.PathEscape(deliveryFrom(t, c, "q"))

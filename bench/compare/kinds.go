@@ -41,7 +41,7 @@ var kinds = map[string]kind{
 	"disqo-primary": {protocol: "disque", program: "disqo", count: []string{"INFO"}, cluster: &byMeeting, at: theLeader, args: ample},
 	"disque":        {protocol: "disque", program: "disque-server", count: []string{"INFO"}, cluster: &byMeeting, args: ample},
 	"scraped": {protocol: "disque", program: "disqo", count: []string{"INFO"}, cluster: &byMeeting, scraped: true, args: func(port int, dir, policy string) []string {
-		return append(ample(port, dir, policy), "--http-port", "0")
+		return append(ample(port, dir, policy), "--http-port", "any")
 	}},
 	"list":       {protocol: "list", program: "redis-server", count: []string{"LLEN", queue}, cluster: &byReplicas, args: redis},
 	"list-wait":  {protocol: "list", program: "redis-server", count: []string{"LLEN", queue}, cluster: &byReplicas, copies: 2, args: redis},

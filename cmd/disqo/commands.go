@@ -112,7 +112,7 @@ func configcheck(args []string, _, stderr io.Writer) int {
 		fmt.Fprintf(stderr, "disqo: %s\n", explainLoad(args, err))
 		return 1
 	}
-	if err := server.CheckStart(set.Get()); err != nil {
+	if err := server.CheckStart(set); err != nil {
 		fmt.Fprintf(stderr, "disqo: %s\n", explainStart(set.Get().Dir, err))
 		return 1
 	}

@@ -27,7 +27,7 @@ const healthTimeout = 3 * time.Second
 // reason and returns 1.
 func healthcheck(args []string, _, stderr io.Writer) int {
 	return check(args, stderr, func(cfg *config.Config) error {
-		if cfg.HTTPPort < 0 {
+		if !cfg.ServesHTTP() {
 			return ping(cfg)
 		}
 		return probe(cfg, "/healthz")
@@ -37,7 +37,7 @@ func healthcheck(args []string, _, stderr io.Writer) int {
 // readycheck asks the broker over HTTP whether clients can use it now.
 func readycheck(args []string, _, stderr io.Writer) int {
 	return check(args, stderr, func(cfg *config.Config) error {
-		if cfg.HTTPPort < 0 {
+		if !cfg.ServesHTTP() {
 			return errors.New("--readycheck asks the HTTP side, and there is none: set http-port")
 		}
 		return probe(cfg, "/readyz")
@@ -128,7 +128,7 @@ func clientAddress(cfg *config.Config) (addr string, secure bool, err error) {
 // ownAddress returns the address of a port of the broker for clients on the same machine. name is the directive that
 // sets the port.
 func ownAddress(cfg *config.Config, port int, name string) (string, error) {
-	if port == 0 || port == config.AnyPort {
+	if port == config.AnyPort {
 		return "", fmt.Errorf("%s is any free one: say which with --%s", name, name)
 	}
 	hosts, err := bind.Hosts(cfg.Bind)

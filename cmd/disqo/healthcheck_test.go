@@ -58,7 +58,7 @@ func TestHealthcheckOfFullBroker(t *testing.T) {
 // If http-port is set, the checks use it. A broker can be alive and not ready.
 func TestChecksByHTTP(t *testing.T) {
 	t.Parallel()
-	p := servertest.Exec(t, "--http-port", "0", "--requirepass", "s3cret")
+	p := servertest.Exec(t, "--http-port", "any", "--requirepass", "s3cret")
 	c := p.Dial(t)
 	require.Equal(t, "+OK\r\n", c.Do("AUTH", "s3cret"))
 	port := c.Info("server", "http_port")
@@ -66,7 +66,7 @@ func TestChecksByHTTP(t *testing.T) {
 		code, out, errOut := call(check, "--http-port", port)
 		require.Equal(t, 0, code, errOut)
 		require.Empty(t, out+errOut)
-		code, _, errOut = call(check, "--http-port", "0")
+		code, _, errOut = call(check, "--http-port", "any")
 		require.Equal(t, 1, code)
 		require.Equal(t, "disqo: not healthy: http-port is any free one: say which with --http-port\n", errOut)
 	}

@@ -45,13 +45,13 @@ func printUsage(_ []string, stdout, _ io.Writer) int {
 	}
 	fmt.Fprint(stdout, `
 Disqo is a distributed job broker that speaks the Redis protocol. Without
-arguments, it listens on port 7711 and keeps jobs in memory only. For real work,
-and with the dashboard at http://127.0.0.1:8711/, start it like this:
+arguments, it listens on port 7711 and keeps its jobs in the working directory.
+To get the dashboard at http://127.0.0.1:8711/ too, start it like this:
 
-  disqo --profile production --http-port 8711
+  disqo --http-port 8711
 
-Configure it with directives, either in a file ("appendonly yes", one per line)
-or as options (--appendonly yes). Options override the file. Use - to read the
+Configure it with directives, either in a file ("port 7712", one per line)
+or as options (--port 7712). Options override the file. Use - to read the
 file from standard input, and a path such as ./top if it is named like a command.
 
 Common directives, with their defaults:
@@ -79,7 +79,7 @@ broker; it exits with 0 if it passes:
 }
 
 // commonDirectives are those that most installations set, in the order of the help text.
-var commonDirectives = []string{"port", "bind", "dir", "profile", "appendonly", "maxmemory", "requirepass", "http-port", "join", "cluster-secret"}
+var commonDirectives = []string{"port", "bind", "dir", "maxmemory", "requirepass", "http-port", "join", "cluster-secret"}
 
 // groupDirectives puts each directive into one section of the help text.
 func groupDirectives() (common, others, ignored []config.Doc) {

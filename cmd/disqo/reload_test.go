@@ -21,7 +21,7 @@ func TestSIGHUP(t *testing.T) {
 	conf := filepath.Join(dir, "disqo.conf")
 	log := filepath.Join(dir, "disqo.log")
 	write := func(text string) {
-		require.NoError(t, os.WriteFile(conf, []byte("port any\nbind 127.0.0.1\ncluster-port 0\ndir "+dir+"\nlogfile disqo.log\n"+text), 0o600))
+		require.NoError(t, os.WriteFile(conf, []byte("port any\nbind 127.0.0.1\ncluster-port any\ndir "+dir+"\nlogfile disqo.log\n"+text), 0o600))
 	}
 	write("timeout 100\n")
 	s := start(t, dir, "", conf, "--maxclients", "100") // a value that had to be lowered would change with each reload
@@ -108,7 +108,7 @@ func TestNotify(t *testing.T) {
 		require.NoError(t, err)
 		return strings.TrimSpace(string(b[:n]))
 	}
-	s := startWith(t, []string{"NOTIFY_SOCKET=" + filepath.Join(dir, "notify")}, dir, "", "--port", "any", "--bind", "127.0.0.1", "--cluster-port", "0", "--logfile", "log")
+	s := startWith(t, []string{"NOTIFY_SOCKET=" + filepath.Join(dir, "notify")}, dir, "", "--port", "any", "--bind", "127.0.0.1", "--cluster-port", "any", "--logfile", "log")
 	require.Equal(t, "READY=1", heard())
 	require.Equal(t, "+PONG\r\n", servertest.Dial(t, logged(t, filepath.Join(dir, "log"), `addresses=\[([0-9.]+:\d+)`)).Do("PING"))
 	require.NoError(t, s.Cmd.Process.Signal(syscall.SIGTERM))

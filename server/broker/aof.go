@@ -59,7 +59,13 @@ func (b *Broker) Load(ctx context.Context) error {
 
 func (b *Broker) loadLog(ctx context.Context, cfg *config.Config) error {
 	loads := cfg.AppendOnly || cfg.AOFEnqueueJobsOnce
-	if err := b.checkLogPlace(cfg, loads); err != nil || !loads {
+	if err := CheckAOFMark(b.Config, b.logFS); err != nil {
+		return err
+	}
+	if err := b.checkLogPlace(cfg, loads); err != nil {
+		return err
+	}
+	if err := b.saveAOFMark(cfg); err != nil || !loads { // first, so that a crash cannot leave a new file without its mark
 		return err
 	}
 	if _, err := os.Stat(cfg.AOFDir()); cfg.AOFEnqueueJobsOnce && err != nil {
@@ -147,6 +153,7 @@ func (b *Broker) reportLoaded(l *persistence.Loaded, cfg *config.Config, took ti
 func (b *Broker) switchLog(cfg *config.Config) error {
 	if !cfg.AppendOnly {
 		err := b.Node.AOF.Stop()
+		b.noteAOFSwitched(cfg) // a full disk has space for it now
 		if err != nil && !errors.Is(err, persistence.ErrOff) {
 			b.Log.Error("the append-only file is off, but may still be there: remove it", "dir", cfg.AOFDir(), "error", err)
 			return nil
@@ -162,6 +169,7 @@ func (b *Broker) switchLog(cfg *config.Config) error {
 		switch {
 		case err == nil:
 			b.expectLog(b.logOptions(cfg), true)
+			b.noteAOFSwitched(cfg)
 			b.Log.Info("the append-only file is on: all jobs are on disk", "dir", cfg.AOFDir())
 		case errors.Is(err, persistence.ErrStopped):
 			b.Log.Warn("the append-only file was not completed; jobs are only in memory until you set appendonly yes again", "error", err)

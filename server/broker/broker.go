@@ -176,7 +176,6 @@ func (b *Broker) OpenNode(cfg *config.Config) (err error) {
 	b.loading.Store(cfg.AppendOnly || cfg.AOFEnqueueJobsOnce)
 	b.Node.Recovery.SetRepair(time.Duration(cfg.ReplaceLostAfter)*time.Second, cfg.ReplaceRate)
 	b.Node.Shards.SetPolicy(cfg.JobPolicy())
-	b.Node.Admission.SetFair(cfg.MaxMemoryFair)
 	b.Node.Queues.SetDefaults(cfg.DefaultReplicate, cfg.DefaultSync)
 	b.Node.Departure.SetLeaving(b.Identity.Leaving())
 	return nil

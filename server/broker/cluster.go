@@ -45,7 +45,7 @@ func (b *Broker) OpenBus(cfg *config.Config) error {
 }
 
 // BusPort returns the port of the cluster bus. This is cluster-port, or else the port for clients plus 10000. 0 means
-// any free port. A node without a TCP port for clients has no bus (cluster.NoBus), unless cluster-port is set.
+// any free port. A node has no bus (cluster.NoBus) if cluster-port is 0, or if it has neither that nor a TCP port for clients.
 func BusPort(cfg *config.Config, clientPort, knownPeers int) (int, error) {
 	clients := cfg.Port
 	directive := "port"
@@ -53,16 +53,21 @@ func BusPort(cfg *config.Config, clientPort, knownPeers int) (int, error) {
 		clients = cfg.TLSPort
 		directive = "tls-port"
 	}
+	hasPeers := len(cfg.Join)+knownPeers > 0
 	switch port := clientPort + cluster.BusOffset; {
 	case cfg.ClusterPort == config.AnyPort:
 		return 0, nil
-	case cfg.ClusterPort >= 0:
+	case cfg.ClusterPort > 0:
 		return cfg.ClusterPort, nil
-	case clientPort == 0 && len(cfg.Join)+knownPeers > 0:
+	case cfg.ClusterPort == 0 && hasPeers:
+		return 0, errors.New("cluster-port any turns the cluster bus off, but this node knows or shall join other nodes: remove that directive, or name a port")
+	case cfg.ClusterPort == 0:
+		return cluster.NoBus, nil
+	case clientPort == 0 && hasPeers:
 		return 0, errors.New("this node has no TCP port for clients, and so none for the other nodes that it knows or shall join: set cluster-port")
 	case clientPort == 0:
 		return cluster.NoBus, nil
-	case clients == 0, clients == config.AnyPort:
+	case clients == config.AnyPort:
 		return 0, nil
 	case port > math.MaxUint16:
 		return 0, fmt.Errorf("there is no port %d for the cluster bus, 10000 above %s: set cluster-port", port, directive)

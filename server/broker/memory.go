@@ -103,10 +103,8 @@ func roomWithin(planned, used int64) Room {
 
 // MemorySource says where the value of maxmemory comes from.
 func MemorySource(maxMemory int64) string {
-	for _, d := range []config.Memory{config.DefaultMaxMemory(), config.UncappedMaxMemory()} {
-		if maxMemory == d.Bytes {
-			return d.Source
-		}
+	if d := config.DefaultMaxMemory(); maxMemory == d.Bytes {
+		return d.Source
 	}
 	return "the configuration"
 }

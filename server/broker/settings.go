@@ -51,7 +51,6 @@ func (b *Broker) Apply(name string, old, new *config.Config) error {
 	}
 	b.Node.AOF.SetReclaim(new.AutoAOFRewritePercentage, new.AutoAOFRewriteMinSize)
 	b.Node.Shards.SetNoEviction(new.MaxMemoryPolicy == "noeviction")
-	b.Node.Admission.SetFair(new.MaxMemoryFair)
 	b.Node.Recovery.SetRepair(time.Duration(new.ReplaceLostAfter)*time.Second, new.ReplaceRate)
 	b.Node.Peers.RequireMajority(new.ClusterRequireMajority)
 	b.Node.Shards.SetMaxQueues(int64(new.MaxQueues))

@@ -79,7 +79,7 @@ func (c *Config) autoClientMemory(machine int64) int64 {
 	return max(limit, min(largest, unboundedBytes/16)*3/2)
 }
 
-// MaxMemoryOrStandard returns maxmemory, or its usual default if there is no limit. Other limits are derived from it.
+// MaxMemoryOrStandard returns maxmemory, or 1 GiB if there is no limit. Other limits are derived from it.
 func (c *Config) MaxMemoryOrStandard() int64 {
 	if c.MaxMemory == 0 {
 		return standardMaxMemory

@@ -22,7 +22,7 @@ var errBackoff = errors.New("must be 'no', or the first and the longest wait in 
 
 // backoff is "no" or two times. They may come in one argument, as from CONFIG SET.
 func backoff(field func(*Config) *Backoff) codec {
-	k := singleValue(field, Backoff{}, "no, or first longest: seconds, 1 or more", readBackoff, Backoff.String)
+	k := singleValue(field, Backoff{First: 1, Max: 300}, "no, or first longest: seconds, 1 or more", readBackoff, Backoff.String)
 	parseOne := k.parse
 	k.parse = func(c *Config, args []string) error { return parseOne(c, []string{strings.Join(args, " ")}) }
 	k.entries = func(c *Config) []entry { return []entry{{args: strings.Fields(field(c).String())}} }

@@ -30,12 +30,12 @@ type Config struct {
 	RequirePass    string    // an additional password of the default user, at most 512 bytes; "" = none
 	User           acl.Users // users that were created or changed; use Account to look one up
 	ACLLogMaxLen   int       // events kept for ACL LOG, 0..1048576; 0 = none
-	TLSPort        int       // TCP port for TLS clients, -1..65535 or AnyPort; 0 = pick a free one; see ServesTLS
+	TLSPort        int       // TCP port for TLS clients, -1..65535 or AnyPort; 0 or -1 = none
 	TLSCertFile    string    // see Path; PEM
 	TLSKeyFile     string    // see Path; PEM
 	TLSCACertFile  string    // see Path; PEM; "" = none
 	TLSAuthClients string    // whether clients need a certificate: "no", "optional" or "yes"
-	HTTPPort       int       // TCP port for HTTP, 0..65535; 0 or AnyPort = pick a free one, -1 = none
+	HTTPPort       int       // TCP port for HTTP, -1..65535 or AnyPort; 0 or -1 = none
 	SentinelPort   int       // TCP port for clients of Redis Sentinel, 0..65535 or AnyPort; 0 = none
 	SentinelName   string    // the name of the master there, 1 to 200 bytes
 	SentinelPass   string    // the password there, at most 512 bytes; "" = none
@@ -50,7 +50,7 @@ type Config struct {
 
 	// Process.
 
-	Profile         string // "none" or "production"; Load has applied it to the other fields, so read those
+	Profile         string // "production" or "disque"; Load has applied it to the other fields, so read those
 	Dir             string // absolute path; relative paths start here, see Path; exists
 	LogFile         string // see Path; "" = standard error
 	LogLevel        string // "debug", "verbose", "notice" or "warning"
@@ -65,7 +65,6 @@ type Config struct {
 
 	MaxMemory        int64        // for jobs and queues; 0 = no limit
 	MaxMemoryClients ClientsLimit // for what all clients hold together; see ClientMemory
-	MaxMemoryFair    bool         // the queues that hold the most memory are refused first
 	MaxMemoryPolicy  string       // when memory is full: "acks" (drop jobs that can never be delivered again) or "noeviction"
 	MaxJobSize       int64        // largest body of a job, 1kb..512mb
 	MaxQueueName     int          // longest queue name in bytes, 1..65535
@@ -106,7 +105,7 @@ type Config struct {
 	AdvertiseAddr        string   // IP address or host name at which other nodes reach this one; "" = detect it
 	AdvertisePort        int      // client port that this node announces to others, 0..65535; 0 = Port
 	AdvertiseBusPort     int      // port of the bus that this node announces to others, 0..65535; 0 = the one that it listens on
-	ClusterPort          int      // TCP and UDP port of the bus, 0..65535; 0 or AnyPort = pick a free one, -1 = client port + 10000
+	ClusterPort          int      // TCP and UDP port of the bus, -1..65535 or AnyPort; 0 = none, -1 = client port + 10000
 	ClusterSecret        string   // shared by all nodes, at most 512 bytes; "" = none. Never shown.
 	ClusterSecretAlso    string   // a second secret that is accepted too, at most 512 bytes; "" = none. Never shown.
 	ClusterTLSCertFile   string   // see Path; PEM; "" = certificates for links are derived from ClusterSecret
@@ -205,11 +204,11 @@ func (c *Config) NeedsNone(u *acl.User) bool {
 // Open reports whether new clients are logged in as the default user without a password.
 func (c *Config) Open() bool { return c.NeedsNone(c.Account(acl.DefaultName)) }
 
-// ServesTLS reports whether there is a port for TLS clients. "tls-port 0" without a certificate means that there is
-// none, because copies of redis.conf often have this line.
-func (c *Config) ServesTLS() bool {
-	return c.TLSPort > 0 || c.TLSPort == 0 && c.TLSCertFile+c.TLSKeyFile != ""
-}
+// ServesTLS reports whether there is a port for TLS clients.
+func (c *Config) ServesTLS() bool { return c.TLSPort > 0 }
+
+// ServesHTTP reports whether there is a port for HTTP.
+func (c *Config) ServesHTTP() bool { return c.HTTPPort > 0 }
 
 // OnlyTLS reports whether clients can connect over TCP only with TLS, because both ports are the same.
 func (c *Config) OnlyTLS() bool { return c.TLSPort == c.Port && c.Port > 0 && c.Port < AnyPort }

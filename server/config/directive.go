@@ -101,10 +101,13 @@ func Directives() []Doc {
 	defaults := Default()
 	defaults.Dir = "."
 	// The docs must not depend on this machine's memory.
-	defaults.MaxMemory = standardMaxMemory
 	defaults.ClientOutputBufferLimit.Hard = standardOutputLimit
 	for i := range table {
-		docs = append(docs, table[i].doc(defaults))
+		doc := table[i].doc(defaults)
+		if doc.Name == "maxmemory" {
+			doc.Default = "" // its help says how it is found
+		}
+		docs = append(docs, doc)
 		docs = append(docs, table[i].sourceDocs()...)
 	}
 	slices.SortFunc(docs, func(a, b Doc) int { return strings.Compare(a.Name, b.Name) })

@@ -9,7 +9,7 @@ const (
 // whyNoDaemon is the error for "daemonize yes".
 const whyNoDaemon = "disqo stays in the foreground: run it under systemd or docker, or start it with '&'"
 
-// disqueDirectives are Disque's directives, with Disque's names and defaults. CONFIG GET and CONFIG SET treat them like
+// disqueDirectives are Disque's directives, with Disque's names. CONFIG GET and CONFIG SET treat them like
 // Disque does. First come those that CONFIG GET shows, in Disque's order, then the others.
 var disqueDirectives = []directive{
 	{"requirepass", readable | settable | secret, text(func(c *Config) *string { return &c.RequirePass }, "", "at most 512 bytes", passwordBytesMax),
@@ -21,7 +21,7 @@ var disqueDirectives = []directive{
 	{"pidfile", readable, path(func(c *Config) *string { return &c.PidFile }, ""),
 		"write the process id to this file; by default there is no such file"},
 	{"maxmemory", readable | settable, maxMemory(func(c *Config) *int64 { return &c.MaxMemory }),
-		"memory limit for jobs and queues; 0 means no limit. If the machine, the container or GOMEMLIMIT allows less than 2 GB, the default is half of that; with profile production it is always half"},
+		"memory limit for jobs and queues; 0 means no limit. The default is half of what the machine, the container or GOMEMLIMIT allows, or 1gb if that is unknown"},
 	{"maxmemory-samples", readable | settable | noEffect, number(func(c *Config) *int { return &c.MaxMemorySamples }, 5, 1, unboundedNumber, "jobs"),
 		"jobs looked at to find one to evict"},
 	{"timeout", readable | settable, number(func(c *Config) *int { return &c.Timeout }, 0, 0, unboundedNumber, "seconds"),
@@ -73,7 +73,7 @@ var disqueDirectives = []directive{
 	{"syslog-facility", readable | noEffect, enum(func(c *Config) *string { return &c.SyslogFacility }, "local0",
 		"user", "local0", "local1", "local2", "local3", "local4", "local5", "local6", "local7"),
 		"facility for syslog"},
-	{"appendonly", readable | settable, boolean(func(c *Config) *bool { return &c.AppendOnly }, false),
+	{"appendonly", readable | settable, boolean(func(c *Config) *bool { return &c.AppendOnly }, true),
 		"keep jobs on disk, in the directory appendonlydir under dir"},
 	{"dir", readable | settable, directory(func(c *Config) *string { return &c.Dir }),
 		"data directory, for the AOF and the node's identity; other relative paths start here"},

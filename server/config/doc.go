@@ -10,7 +10,7 @@
 //	codec.go              the types of values; codec_*.go has the less simple ones
 //	set.go                Set: the current Config, CONFIG GET and CONFIG SET
 //	load.go               the configuration file and the command line; line.go and unicode.go parse their text
-//	profile.go            the defaults of "profile production"
+//	profile.go            the defaults of "profile disque"
 //	secret_sources.go     secrets from files and variables; redact.go keeps secrets out of errors
 //	warnings.go           what loads, but is probably a mistake
 //	reload.go             SIGHUP

@@ -18,44 +18,49 @@ const (
 )
 
 // Load reads the configuration of a node. args is os.Args[1:] and has the form `[file | -] [--directive value ...]`.
-// "-" reads standard input. Options are applied after the file, so they win. The values of an option are all arguments
-// before the next one that starts with "--". "--directive=value" and "--directive value" in one argument work too.
+// "-" reads standard input. An option replaces earlier values of its directive, which are then not checked.
+// The values of an option are all arguments before the next one that starts with "--". "--directive=value" and
+// "--directive value" in one argument work too.
 //
 // An error about a line or an option is a *SourceError, which has the position.
 func Load(args []string) (*Set, error) { return load(args, os.Stdin) }
 
 func load(args []string, stdin io.Reader) (*Set, error) {
+	source := ""
+	hasSource := len(args) > 0 && !strings.HasPrefix(args[0], "--")
+	rest := args
+	if hasSource {
+		source = args[0]
+		rest = args[1:]
+	}
 	l := newLoader()
-	all := args
-	if err := l.readProfileEnv(); err != nil {
+	options := splitOptions(rest)
+	for _, o := range options {
+		if d, _ := lookupSource(o.words[0]); d != nil {
+			l.optionsLeft[d]++
+		}
+	}
+	var file string
+	var err error
+	if source == "-" {
+		err = l.standardInput(stdin)
+	} else if hasSource {
+		file, err = l.mainFile(source)
+	}
+	if err != nil {
 		return nil, err
 	}
-	file := ""
-	switch {
-	case len(args) == 0 || strings.HasPrefix(args[0], "--"):
-	case args[0] == "-":
-		text, err := readAll(stdin)
-		if err != nil {
-			return nil, fmt.Errorf("reading the configuration from standard input: %w", err)
-		}
-		if err := l.applyText("<stdin>", text, 0); err != nil {
-			return nil, err
-		}
-		args = args[1:]
-	default:
-		var err error
-		if file, err = l.mainFile(args[0]); err != nil {
-			return nil, err
-		}
-		args = args[1:]
+	if len(rest) > 0 && !strings.HasPrefix(rest[0], "--") {
+		return nil, fmt.Errorf("command line: %w", unexpectedArgument(rest[0]))
 	}
-	if err := l.applyOptions(args); err != nil {
+	if err := cmp.Or(l.applyOptions(options), l.readProfileEnv()); err != nil {
 		return nil, err
 	}
 	l.applyProfile(l.config.Profile)
 	s := New(l.config)
 	s.file = file
-	s.args = all
+	s.args = args
+	s.asksAOF = l.asksForAOF()
 	s.warnings = l.warnings()
 	s.external = l.external
 	return s, nil
@@ -66,13 +71,15 @@ type loader struct {
 	config   *Config
 	includes int // files included so far
 
+	optionsLeft map[*directive]int // how many options for a directive are still to be applied
+
 	applied  map[lineKey]appliedLine // the last line for each setting
 	lost     []string                // warnings about lines that later ones have replaced
 	external map[string]string       // by directive: the secrets that come from a file or a variable
 }
 
 func newLoader() *loader {
-	return &loader{config: Default(), applied: map[lineKey]appliedLine{}, external: map[string]string{}}
+	return &loader{config: Default(), optionsLeft: map[*directive]int{}, applied: map[lineKey]appliedLine{}, external: map[string]string{}}
 }
 
 // position says where a directive is written. The zero value is the command line.
@@ -105,6 +112,15 @@ func filesOf(path string) []string {
 	}
 	files, _ := filepath.Glob(path) // a malformed glob matches nothing
 	return files
+}
+
+// standardInput loads a configuration from a stream.
+func (l *loader) standardInput(stdin io.Reader) error {
+	text, err := readAll(stdin)
+	if err != nil {
+		return fmt.Errorf("reading the configuration from standard input: %w", err)
+	}
+	return l.applyText("<stdin>", text, 0)
 }
 
 // mainFile loads the file named on the command line and returns its absolute path.
@@ -150,25 +166,41 @@ func (l *loader) applyLine(line string, at position) error {
 	return l.applyDirective(args[0], args[1:], at)
 }
 
-// applyOptions applies options of the form `--directive value ...`.
-func (l *loader) applyOptions(args []string) error {
-	for len(args) > 0 {
-		n := 1
-		for n < len(args) && !strings.HasPrefix(args[n], "--") {
-			n++
+// option is an option of the form `--directive value ...`.
+type option struct {
+	words []string // the name and the values
+	err   error    // why they could not be split
+}
+
+// splitOptions returns the options among the arguments.
+func splitOptions(args []string) (options []option) {
+	for i, arg := range args {
+		if !strings.HasPrefix(arg, "--") {
+			continue
 		}
-		if !strings.HasPrefix(args[0], "--") {
-			return fmt.Errorf("command line: %w", unexpectedArgument(args[0]))
+		end := i + 1
+		for end < len(args) && !strings.HasPrefix(args[end], "--") {
+			end++
 		}
-		words, err := splitOption(args[0][2:], args[1:n])
-		if err = cmp.Or(checkOptions(words), err); err == nil {
-			err = l.applyDirective(words[0], words[1:], position{})
+		words, err := splitOption(arg[2:], args[i+1:end])
+		options = append(options, option{words, cmp.Or(checkOptions(words), err)})
+	}
+	return options
+}
+
+func (l *loader) applyOptions(options []option) error {
+	for _, o := range options {
+		if d, _ := lookupSource(o.words[0]); d != nil {
+			l.optionsLeft[d]--
+		}
+		err := o.err
+		if err == nil {
+			err = l.applyDirective(o.words[0], o.words[1:], position{})
 		}
 		if err != nil {
-			line := joinArgs(words)
+			line := joinArgs(o.words)
 			return &SourceError{Where: position{}.String(), Text: "--" + shownLine(line), Err: err, Hint: hintFor(line)}
 		}
-		args = args[n:]
 	}
 	return nil
 }
@@ -206,6 +238,10 @@ func (l *loader) applyDirective(name string, args []string, at position) error {
 	d, source := lookupSource(name)
 	if d == nil {
 		return unknownDirective(name)
+	}
+	if d.key == nil && l.optionsLeft[d] > 0 { // it may name a path or a secret that only another machine has
+		l.remember(d, appliedLine{at, args})
+		return nil
 	}
 	if source != nil {
 		value, err := source.secret(args, at)

@@ -37,18 +37,10 @@ const (
 	standardPubSubLimit = 32 * mb
 )
 
-// DefaultMaxMemory returns the default of maxmemory: at most half of what the process can use. The other half is for
-// connections, for the garbage collector, and for loading the append-only file, which needs memory for both the data
-// and the jobs made from it.
+// DefaultMaxMemory returns the default of maxmemory: half of what the process can use, or the standard value if that is
+// unknown. The other half is for connections, for the garbage collector, and for loading the append-only file, which needs
+// memory for both the data and the jobs made from it.
 func DefaultMaxMemory() Memory {
-	if m := UncappedMaxMemory(); m.Bytes < standardMaxMemory {
-		return m
-	}
-	return Memory{standardMaxMemory, "the default"}
-}
-
-// UncappedMaxMemory returns half of what the process can use, or the standard value if that is unknown.
-func UncappedMaxMemory() Memory {
 	if m := MachineMemory(); m.Bytes > 0 && m.Bytes < math.MaxInt64 { // the maximum is GOMEMLIMIT=off
 		return Memory{m.Bytes / 2, "half of " + m.Source}
 	}

@@ -5,35 +5,28 @@ import (
 	"os"
 )
 
-// A profile is another set of defaults. Only this file knows what it means: all other code reads the ordinary directives.
+// A profile is a set of defaults. Only this file knows what it means: all other code reads the ordinary directives.
 const (
-	profileNone       = "none"
-	profileProduction = "production"
+	profileProduction = "production" // the defaults in the tables of directives
+	profileDisque     = "disque"
 )
 
 // profiles has the defaults that each profile changes, by directive.
 var profiles = map[string]map[string]func(*Config){
-	profileProduction: {
-		"appendonly":       func(c *Config) { c.AppendOnly = true },
-		"command-scope":    func(c *Config) { c.CommandScope = "cluster" },
-		"default-backoff":  func(c *Config) { c.DefaultBackoff = Backoff{First: 1, Max: 300} },
-		"default-onexpire": func(c *Config) { c.DefaultOnExpire = "dead" },
-		"maxmemory":        func(c *Config) { c.MaxMemory = UncappedMaxMemory().Bytes },
-		"maxmemory-fair":   func(c *Config) { c.MaxMemoryFair = true },
+	profileDisque: {
+		"command-scope":    func(c *Config) { c.CommandScope = "node" },
+		"default-backoff":  func(c *Config) { c.DefaultBackoff = Backoff{} },
+		"default-onexpire": func(c *Config) { c.DefaultOnExpire = "drop" },
 	},
 }
 
-// HasProfile reports whether a profile is selected. It serves for advice only: behaviour follows the ordinary directives.
-func (c *Config) HasProfile() bool { return c.Profile != profileNone }
-
-// profileEnv names the profile if no line or option does. Unlike an option, it does not stop an older version, so one Compose file
-// serves all images.
+// profileEnv names the profile if no line or option does. It serves where the command line cannot be changed.
 const profileEnv = "DISQO_PROFILE"
 
-// readProfileEnv must be called before the first line or option.
+// readProfileEnv must be called after the last line or option.
 func (l *loader) readProfileEnv() error {
 	name := os.Getenv(profileEnv)
-	if name == "" {
+	if name == "" || l.isExplicit("profile") {
 		return nil
 	}
 	if err := lookup("profile").parse(l.config, []string{name}); err != nil {
@@ -46,8 +39,21 @@ func (l *loader) readProfileEnv() error {
 // that their order does not matter.
 func (l *loader) applyProfile(profile string) {
 	for name, setDefault := range profiles[profile] {
-		if _, explicit := l.applied[lineKey{directive: name}]; !explicit {
+		if !l.isExplicit(name) {
 			setDefault(l.config)
 		}
 	}
+}
+
+// isExplicit reports whether a line or an option has set a directive that is not repeatable.
+func (l *loader) isExplicit(name string) bool {
+	_, explicit := l.applied[lineKey{directive: name}]
+	return explicit
+}
+
+// asksForAOF reports whether the user has asked for an append-only file, by its own directive or by naming the production profile.
+func (l *loader) asksForAOF() bool {
+	namesProfile := l.isExplicit("profile") || os.Getenv(profileEnv) != ""
+	namesProduction := namesProfile && l.config.Profile == profileProduction
+	return l.config.AppendOnly && (l.isExplicit("appendonly") || namesProduction)
 }

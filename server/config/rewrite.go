@@ -120,12 +120,10 @@ func (s *Set) compare(lines []string) (missing, differ []string, err error) {
 	if len(text) > fileBytesMax {
 		return nil, nil, fmt.Errorf("%s: would become longer than %d bytes", file, fileBytesMax)
 	}
-	if err := trial.readProfileEnv(); err != nil {
-		return nil, nil, err
-	}
 	if err := trial.applyText(file, text, 0); err != nil {
 		return nil, nil, fmt.Errorf("the file would not load: %w", err)
 	}
+	_ = trial.readProfileEnv()    // if it is invalid, a line or an option has overridden it
 	trial.applyProfile(c.Profile) // if the lines name another one, this one is among those to add
 	for i := range table {
 		have := table[i].fileLines(trial.config)

@@ -34,6 +34,7 @@ type Set struct {
 	current atomic.Pointer[Config]
 	file    string   // absolute path; "" = none. Never changes.
 	args    []string // the arguments of Load. Never changes.
+	asksAOF bool     // see AsksForAOF. Never changes.
 
 	mu    sync.Mutex // protects the fields below, changes of current, and rewrites of the file
 	hooks []Hook
@@ -56,6 +57,9 @@ func (s *Set) Get() *Config { return s.current.Load() }
 
 // File returns the absolute path of the configuration file, or "" if there is none.
 func (s *Set) File() string { return s.file }
+
+// AsksForAOF reports whether the user has asked for an append-only file at the start, and does not just get one by default.
+func (s *Set) AsksForAOF() bool { return s.asksAOF }
 
 // Warnings returns what the file and the options probably did not mean, when they were last read. They have no secrets.
 func (s *Set) Warnings() []string {

@@ -84,7 +84,6 @@ func doubtOfWords(d *directive, args []string) string {
 // doubtOfValue returns why the final value of a directive is probably a mistake, or "".
 func (l *loader) doubtOfValue(key lineKey) string {
 	c := l.config
-	_, choseClientAuth := l.applied[lineKey{directive: "tls-auth-clients"}]
 	switch name := key.directive; {
 	case name == "maxmemory":
 		return doubtOfSize(c.MaxMemory, 1e6)
@@ -106,11 +105,7 @@ func (l *loader) doubtOfValue(key lineKey) string {
 		return "unlike in version 0.3, 0.0.0.0 does not serve IPv6; write 0.0.0.0 :: for both, or -0.0.0.0 for IPv4 without this warning"
 	case name == "user":
 		return c.User.Get(key.key).Warning()
-	case name == "cluster-port" && c.ClusterPort == 0 && c.Port != AnyPort:
-		return "unlike in Redis, 0 picks a free port; write -1 for port + 10000, or any for a free one"
-	case name == "tls-port" && c.TLSPort == 0 && c.ServesTLS() && c.Port != AnyPort:
-		return "unlike in Redis, 0 with a certificate picks a free port; write -1 for none, or any for a free one"
-	case name == "tls-ca-cert-file" && c.TLSCACertFile != "" && c.ServesTLS() && !choseClientAuth:
+	case name == "tls-ca-cert-file" && c.TLSCACertFile != "" && c.ServesTLS() && !l.isExplicit("tls-auth-clients"):
 		return "unlike in Redis, clients need no certificate by default; set tls-auth-clients to yes or no"
 	case name == "syslog-enabled" && c.SyslogEnabled:
 		return "Disqo does not write to syslog; its log goes to standard error or logfile"

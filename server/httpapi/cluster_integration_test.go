@@ -14,7 +14,7 @@ import (
 // The first node holds none of the jobs.
 func TestClusterOverHTTP(t *testing.T) {
 	t.Parallel()
-	nodes := servertest.Cluster(t, 3, "--http-port", "0")
+	nodes := servertest.Cluster(t, 3, "--http-port", "any")
 	s := &site{t: t, c: nodes[0].Dial(t)}
 	c := nodes[1].Dial(t)
 	add := func(body string, options ...string) string {
@@ -61,7 +61,7 @@ func TestClusterOverHTTP(t *testing.T) {
 // The first node holds none of the jobs, and no request waits for the totals.
 func TestClusterScopeOverHTTP(t *testing.T) {
 	t.Parallel()
-	nodes := servertest.Cluster(t, 3, "--http-port", "0", "--command-scope", "cluster", "--appendonly", "yes")
+	nodes := servertest.Cluster(t, 3, "--http-port", "any", "--command-scope", "cluster", "--appendonly", "yes")
 	s := &site{t: t, c: nodes[0].Dial(t)}
 	c := nodes[1].Dial(t)
 	add := func(queue string) string { return c.Job(queue, "x", "REPLICATE", "1") }
@@ -121,7 +121,7 @@ func TestClusterScopeOverHTTP(t *testing.T) {
 // follower returns a node of a new cluster that is not its leader.
 func follower(t *testing.T) *site {
 	t.Helper()
-	nodes := servertest.Cluster(t, 2, "--http-port", "0")
+	nodes := servertest.Cluster(t, 2, "--http-port", "any")
 	a := nodes[0].Dial(t)
 	b := nodes[1].Dial(t)
 	servertest.Until(t, "both know the leader", testTimeout, func() bool {

@@ -34,7 +34,7 @@ var errorEntries = map[string]struct{ meaning, advice string }{
 	"NOREPL":     {"Too few nodes stored a copy in time. They may be unreachable, or short of memory or disk space.", "Retry. Use UNIQUE to avoid a duplicate, because the job may have been added."},
 	"NOSCHEDULE": {"No schedule has this name.", "List the names with SCHEDULES."},
 	"NOTSAFE":    {"CLUSTER CANSTOP has found that it is not safe to stop a node now.", "Wait, or act on the [reason](cluster.md#the-stop-check)."},
-	"OOM":        {"The memory for jobs or for clients is nearly full, or a queue exceeds its share (`maxmemory-fair`).", "Retry later, or give the node more [memory](../operate/memory.md)."},
+	"OOM":        {"The memory for jobs or for clients is nearly full, or a queue exceeds its share.", "Retry later, or give the node more [memory](../operate/memory.md)."},
 	"PAUSED":     {"The queue is paused for new jobs.", "Retry later, or resume it with [PAUSE](queue-commands.md#pause)."},
 	"TOOLATE":    {"WORKING came after half of the job's TTL.", "Send `WORKING id:token`, or use a longer TTL."},
 	"TRYAGAIN":   {"The leader is not ready, a node that is needed to find a job or check a permission does not answer, or too many acknowledgements are pending.", "Retry after a short wait. If the error persists, check CLUSTER NODES."},

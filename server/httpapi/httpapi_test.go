@@ -26,7 +26,7 @@ type site struct {
 
 func start(t *testing.T, directives ...string) *site {
 	t.Helper()
-	c := servertest.Start(t, append([]string{"--http-port", "0"}, directives...)...).Dial(t)
+	c := servertest.Start(t, append([]string{"--http-port", "any"}, directives...)...).Dial(t)
 	return &site{t, c, ""}
 }
 
@@ -170,7 +170,7 @@ func TestMetrics(t *testing.T) {
 // The metrics that docs/alerts.yml and docs/grafana.json use exist.
 func TestMetricsInDocs(t *testing.T) {
 	t.Parallel()
-	nodes := servertest.Cluster(t, 2, "--http-port", "0", "--appendonly", "yes")
+	nodes := servertest.Cluster(t, 2, "--http-port", "any", "--appendonly", "yes")
 	c := nodes[0].Dial(t)
 	c.Job("q", "b", "REPLICATE", "2", "SYNC", "2")
 	s := &site{t, c, ""}

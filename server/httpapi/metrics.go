@@ -98,7 +98,7 @@ var metrics = []metric{
 
 	gauge("memory_used_bytes", "Bytes accounted to jobs and queues.", func(s *scrape) float64 { return float64(s.MemoryUsed) }),
 	gauge("memory_max_bytes", "maxmemory; 0 is no bound.", func(s *scrape) float64 { return float64(s.MemoryMax) }),
-	gauge("admission_used_bytes", "Memory that counts against the limit for new jobs: all but finished jobs, and with maxmemory-fair what deliveries and failures add.", func(s *scrape) float64 { return float64(s.Admission.Used) }),
+	gauge("admission_used_bytes", "Memory that counts against the limit for new jobs: all but finished jobs, and what deliveries and failures add.", func(s *scrape) float64 { return float64(s.Admission.Used) }),
 	gauge("admission_limit_bytes", "Memory at which this node begins to refuse new jobs; 0 is no bound.", func(s *scrape) float64 { return float64(s.Admission.Limit) }),
 	gauges("refuses_new_jobs", "1 while this node refuses new jobs, for the most serious cause.", []string{"cause"}, func(s *scrape, emit emit) {
 		for _, cause := range admission.Causes {

@@ -22,7 +22,7 @@ var rareFields = []string{"aof.error", "aof.full", "eventTotals.incomplete", "jo
 // Real answers fit the OpenAPI document, and the document has no operation or field without such an answer.
 func TestOpenAPIAnswers(t *testing.T) {
 	servertest.Virtual(t, func(t *testing.T) {
-		node := servertest.Start(t, "--http-port", "0", "--beanstalk-port", "any", "--appendonly", "yes",
+		node := servertest.Start(t, "--http-port", "any", "--beanstalk-port", "any", "--appendonly", "yes",
 			"--slowlog-log-slower-than", "0", "--queue", "configured", "ACTIVE", "2")
 		k := newContract(t, node.Dial(t))
 		a := k.at(node)
@@ -42,7 +42,7 @@ func TestOpenAPIAnswers(t *testing.T) {
 // The validation of TestOpenAPIAnswers notices wrong answers.
 func TestOpenAPIRejectsWrongAnswers(t *testing.T) {
 	servertest.Virtual(t, func(t *testing.T) {
-		node := servertest.Start(t, "--http-port", "0")
+		node := servertest.Start(t, "--http-port", "any")
 		a := newContract(t, node.Dial(t)).at(node)
 		validate := func(status int, mediaType, body string) error {
 			return a.validate(a.request("listGroups", "q", "", nil), status, http.Header{"Content-Type": {mediaType}}, []byte(body))
@@ -280,7 +280,7 @@ func refusals(a *caller) {
 // clusterAnswers asks a node that holds none of the jobs: first in a whole cluster, then without one node.
 func clusterAnswers(k *contract) {
 	const unknownID = "D-00000000-AAAAAAAAAAAAAAAAAAAAAAAA-05a1"
-	nodes := servertest.Cluster(k.t, 3, "--http-port", "0", "--max-queue-name", "4096")
+	nodes := servertest.Cluster(k.t, 3, "--http-port", "any", "--max-queue-name", "4096")
 	a := k.at(nodes[0])
 	holder := k.at(nodes[1])
 	id := holder.add("far", "replicate=1", "x")

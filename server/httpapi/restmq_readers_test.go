@@ -227,7 +227,7 @@ func TestRestMQPolicyIsKept(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
 	open := func() (*servertest.Server, *site) {
-		server := servertest.Start(t, "--http-port", "0", "--dir", dir)
+		server := servertest.Start(t, "--http-port", "any", "--dir", dir)
 		return server, &site{t, server.Dial(t), ""}
 	}
 	server, s := open()

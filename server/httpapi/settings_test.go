@@ -216,7 +216,7 @@ func TestMetricsOfSettings(t *testing.T) {
 // A node tells of jobs that have expired at another one.
 func TestExpiredElsewhere(t *testing.T) {
 	t.Parallel()
-	nodes := servertest.Cluster(t, 2, "--http-port", "0")
+	nodes := servertest.Cluster(t, 2, "--http-port", "any")
 	s := &site{t: t, c: nodes[0].Dial(t)}
 	nodes[1].Dial(t).Job("q", "x", "TTL", "1", "REPLICATE", "1")
 	var expired any

@@ -16,7 +16,7 @@ import (
 
 func TestSortedSetAtEachNode(t *testing.T) {
 	t.Parallel()
-	nodes := servertest.Cluster(t, 2, "--http-port", "0")
+	nodes := servertest.Cluster(t, 2, "--http-port", "any")
 	require.Equal(t, ":4\r\n", nodes[0].Dial(t).Do("ZADD", "due", "inf", "d", "1.5", "c", "1.5", "b", "-2", "a"))
 	for _, node := range nodes {
 		s := &site{t: t, c: node.Dial(t)}

@@ -21,7 +21,7 @@ import (
 // A broker that stops does not wait for clients that read events. It closes their streams.
 func TestEventsEnd(t *testing.T) {
 	t.Parallel()
-	broker := servertest.Start(t, "--http-port", "0", "--shutdown-timeout", "60")
+	broker := servertest.Start(t, "--http-port", "any", "--shutdown-timeout", "60")
 	s := &site{t, broker.Dial(t), ""}
 	e := s.events()
 	_, _, ok := e.next()
@@ -98,7 +98,7 @@ func TestScrapeOfManyQueues(t *testing.T) {
 // A broker that stops closes WebSockets, also those whose clients do not react.
 func TestStopClosesSockets(t *testing.T) {
 	t.Parallel()
-	server := servertest.Start(t, "--http-port", "0")
+	server := servertest.Start(t, "--http-port", "any")
 	s := &site{t, server.Dial(t), ""}
 	s.setPolicy("all", "broadcast")
 	var sockets []*websocket.Conn

@@ -11,7 +11,7 @@ import (
 
 func startLogged(t *testing.T) (*site, *servertest.Log) {
 	t.Helper()
-	srv := servertest.Start(t, "--http-port", "0")
+	srv := servertest.Start(t, "--http-port", "any")
 	return &site{t, srv.Dial(t), ""}, srv.Log
 }
 

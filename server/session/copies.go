@@ -24,7 +24,7 @@ type pendingAdd struct {
 	s        *Session // Added runs on any goroutine, and may use only its wake
 	slot     output.Slot
 	id       jobid.ID
-	queue    []byte       // for the error of maxmemory-fair; otherwise empty
+	queue    []byte       // for the error if its copies are refused; empty if the name is long
 	push     bool         // its jobs are in their list already, so it cannot be withdrawn
 	short    atomic.Bool  // too few nodes are left for the copies of one of its jobs
 	left     atomic.Int32 // jobs without enough copies
@@ -129,7 +129,7 @@ func (s *Session) Add(spec *model.Spec, timeout unit.Millis, async bool) {
 	if waits {
 		a.id = id
 		a.unique = len(spec.Unique) > 0
-		if spec.Fair && len(spec.Queue) <= maxNamedQueue {
+		if len(spec.Queue) <= maxNamedQueue {
 			a.queue = append(a.queue, spec.Queue...)
 		}
 		s.awaitCopies(a, len(s.Reply.B)-idReply, len(spec.Body), timeout)

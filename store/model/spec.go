@@ -39,7 +39,6 @@ type Spec struct {
 	Replaces   bool // it is part of a change that was admitted by its net growth
 	Reserve    bool // nodes that take no new work may hold its copies
 	Scheduled  bool // it is the run of a schedule, so no client can try another node
-	Fair       bool // nodes refuse copies by queue, so a node that refused another job may take this one
 
 	External bool  // this node keeps no copy: it only looks for nodes that do
 	Adder    Adder // is told when Sync nodes hold the job, if Add reports that it waits; may be nil

@@ -48,7 +48,7 @@ func TestOptions(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			srv := servertest.Start(t, "--tls-port", "0", "--tls-cert-file", cert, "--tls-key-file", key,
+			srv := servertest.Start(t, "--tls-port", "any", "--tls-cert-file", cert, "--tls-key-file", key,
 				"--user", "ann", "on", ">s3cret", "~q", "allchannels", "+@produce", "+@consume", "+@inspect")
 			o := test.options
 			o.Addrs = []string{srv.Addr}
@@ -106,7 +106,7 @@ func TestClosedTLSConnection(t *testing.T) {
 	t.Parallel()
 	ca := servertest.NewAuthority(t)
 	cert, key := ca.Issue("broker")
-	srv := servertest.Start(t, "--tls-port", "0", "--tls-cert-file", cert, "--tls-key-file", key)
+	srv := servertest.Start(t, "--tls-port", "any", "--tls-cert-file", cert, "--tls-key-file", key)
 	c := connectWith(t, redis.UniversalOptions{Addrs: []string{"127.0.0.1:" + srv.Dial(t).Info("server", "tls_port")}, TLSConfig: ca.Client("worker")})
 	_, err := c.Do(t.Context(), "GETJOB", "TIMEOUT", 200, "FROM", "q")
 	require.ErrorIs(t, err, redis.Nil, "the check's deadline does not apply to commands")

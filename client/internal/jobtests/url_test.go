@@ -13,7 +13,7 @@ import (
 func TestFromURL(t *testing.T) {
 	ca := servertest.NewAuthority(t)
 	cert, key := ca.Issue("broker")
-	s := servertest.Start(t, "--tls-port", "0", "--tls-cert-file", cert, "--tls-key-file", key,
+	s := servertest.Start(t, "--tls-port", "any", "--tls-cert-file", cert, "--tls-key-file", key,
 		"--user", "app", "on", ">a+b@c", "~mail", "+addjob", "--user", "guest", "on", "nopass", "~mail", "+addjob")
 	secure := "127.0.0.1:" + s.Dial(t).Info("server", "tls_port") + "?ssl_ca_certs=" + ca.File
 	expectUser := func(want string) func(*client.Client, error) *client.Client {

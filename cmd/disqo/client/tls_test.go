@@ -44,7 +44,7 @@ func TestTLS(t *testing.T) {
 	ca := servertest.NewAuthority(t)
 	other := servertest.NewAuthority(t)
 	cert, key := ca.Issue("broker")
-	s := servertest.Start(t, "--tls-port", "0", "--tls-cert-file", cert, "--tls-key-file", key,
+	s := servertest.Start(t, "--tls-port", "any", "--tls-cert-file", cert, "--tls-key-file", key,
 		"--tls-ca-cert-file", ca.File, "--tls-auth-clients", "optional",
 		"--user", "worker", "on", ">s3cret", "~mail", "+@consume")
 	addr := "127.0.0.1:" + s.Dial(t).Info("server", "tls_port")

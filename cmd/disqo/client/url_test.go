@@ -56,7 +56,7 @@ func TestFirstNodeThatAnswers(t *testing.T) {
 	t.Parallel()
 	ca := servertest.NewAuthority(t)
 	cert, key := ca.Issue("broker")
-	s := servertest.Start(t, "--tls-port", "0", "--tls-cert-file", cert, "--tls-key-file", key, "--user", "guest", "on", "nopass", "~mail", "+@consume")
+	s := servertest.Start(t, "--tls-port", "any", "--tls-cert-file", cert, "--tls-key-file", key, "--user", "guest", "on", "nopass", "~mail", "+@consume")
 	silent, err := net.Listen("tcp", "127.0.0.1:0")
 	require.NoError(t, err)
 	defer silent.Close()

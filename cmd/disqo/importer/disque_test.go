@@ -245,7 +245,7 @@ func TestImportByTLS(t *testing.T) {
 	file := unpack(t, t.TempDir(), "stopped.aof")[0]
 	ca := servertest.NewAuthority(t)
 	cert, key := ca.Issue("broker")
-	s := servertest.Start(t, "--tls-port", "0", "--tls-cert-file", cert, "--tls-key-file", key, "--tls-ca-cert-file", ca.File, "--tls-auth-clients", "yes")
+	s := servertest.Start(t, "--tls-port", "any", "--tls-cert-file", cert, "--tls-key-file", key, "--tls-ca-cert-file", ca.File, "--tls-auth-clients", "yes")
 	c := s.Dial(t)
 	args := []string{"--to", "127.0.0.1:" + c.Info("server", "tls_port"), "--tls", "--cacert", ca.File, file}
 	code, _, errOut := imports(t, args...)

@@ -15,7 +15,7 @@ import (
 // A full node says the same in top, INFO, the metrics and the log, and stays ready for consumers.
 func TestFullNode(t *testing.T) {
 	t.Parallel()
-	n := servertest.Start(t, "--maxmemory", "4mb", "--http-port", "0")
+	n := servertest.Start(t, "--maxmemory", "4mb", "--http-port", "any")
 	c := n.Dial(t)
 	get := func(path string) string {
 		res, err := http.Get("http://127.0.0.1:" + c.Info("server", "http_port") + path)

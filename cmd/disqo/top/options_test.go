@@ -100,7 +100,7 @@ func TestOnceByTLS(t *testing.T) {
 	t.Parallel()
 	ca := servertest.NewAuthority(t)
 	cert, key := ca.Issue("broker")
-	s := servertest.Start(t, "--tls-port", "0", "--tls-cert-file", cert, "--tls-key-file", key,
+	s := servertest.Start(t, "--tls-port", "any", "--tls-cert-file", cert, "--tls-key-file", key,
 		"--user", "watcher", "on", ">s3cret", "~*", "+@inspect")
 	addr := "127.0.0.1:" + s.Dial(t).Info("server", "tls_port")
 	args := []string{"--once", "--interval", "100ms", "--user", "watcher", "--password", "s3cret", "--tls", addr}

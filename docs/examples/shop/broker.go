@@ -16,7 +16,7 @@ import (
 )
 
 // options are those of the program disqo. The second line limits the memory and disk space of a shop that is left running.
-const options = `--profile production --bind 127.0.0.1 --port any --http-port any
+const options = `--bind 127.0.0.1 --port any --http-port any
 	--maxmemory 64mb --aof-segment-size 4mb --auto-aof-rewrite-min-size 8mb`
 
 // withBroker starts a broker in a temporary directory, and calls use with its address. When use returns, it stops the broker and

@@ -16,7 +16,7 @@ var yesNo = map[bool]string{true: "yes", false: "no"}
 var directives = []string{
 	"beanstalk-user", "cluster-node-timeout", "cluster-require-majority", "command-scope", "compatibility", "databases",
 	"default-backoff", "default-onexpire", "default-replicate", "default-sync",
-	"max-job-size", "max-queue-name", "maxmemory-fair", "queue", "rename-command", "replace-lost-after", "requirepass", "sentinel-name", "sentinel-pass", "user",
+	"max-job-size", "max-queue-name", "queue", "rename-command", "replace-lost-after", "requirepass", "sentinel-name", "sentinel-pass", "user",
 }
 
 // setting is one value that must be equal. Equal meanings have equal values.
@@ -49,7 +49,6 @@ func settingsOf(c *config.Config) []setting {
 		public("default-onexpire", c.DefaultOnExpire),
 		public("default-replicate", strconv.Itoa(c.DefaultReplicate)),
 		public("default-sync", strconv.Itoa(min(c.DefaultSync, c.DefaultReplicate))),
-		public("maxmemory-fair", yesNo[c.MaxMemoryFair]),
 		public("command-scope", c.CommandScope),
 		public("compatibility", c.Compatibility),
 		public("databases", strconv.Itoa(c.Databases)),

@@ -2,7 +2,7 @@
 //
 // The limits are parts of maxmemory:
 //
-//	65%  with maxmemory-fair, the largest queues get no new jobs; see shares.go
+//	65%  the largest queues get no new jobs; see shares.go
 //	75%  no queue gets new jobs
 //	90%  the reserve for accepted work ends; but see handovers.go
 //	95%  commands such as SCHEDULE are refused

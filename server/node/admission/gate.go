@@ -53,7 +53,6 @@ type Gate struct {
 type state struct {
 	peers    *peers.Peers
 	sync     func() int
-	fair     atomic.Bool
 	shares   shares
 	refusals [causes]atomic.Uint64
 }
@@ -65,15 +64,6 @@ func NewGate(p *peers.Peers, ss *shards.Shards, sync func() int) Gate {
 
 // Through returns the Gate for the shards of a TxLock or a Replacement.
 func (g *Gate) Through(ss *shards.Shards) Gate { return Gate{g.state, ss} }
-
-// SetFair says whether the largest queues are refused first, and whether errors name the cause and the queue.
-func (g *Gate) SetFair(on bool) {
-	g.fair.Store(on)
-	g.shards.ProtectRoom(on)
-}
-
-// Fair returns the value of SetFair.
-func (g *Gate) Fair() bool { return g.fair.Load() }
 
 // Admit returns nil if a change may add growth bytes to the memory of a queue. growth is net of what the change removes.
 // A refusal is counted.
@@ -106,7 +96,7 @@ func (g *Gate) Check(queue []byte, growth int64, class Class) Cause {
 	case limit <= 0:
 	case !fits:
 		return Memory
-	case grows && g.fair.Load() && !g.shares.admit(queue, g.usageOf(queue), growth, class, 1):
+	case grows && !g.shares.admit(queue, g.usageOf(queue), growth, class, 1):
 		return LargeQueues
 	}
 	return None
@@ -114,10 +104,7 @@ func (g *Gate) Check(queue []byte, growth int64, class Class) Cause {
 
 // Ample reports cheaply that this node certainly has so many bytes of memory for any queue.
 func (g *Gate) Ample(growth int64) bool {
-	if g.fair.Load() {
-		growth += percent(g.shards.MaxMemory(), peers.LowPercent-fairPercent)
-	}
-	return g.shards.StaysAmple(growth)
+	return g.shards.StaysAmple(growth + percent(g.shards.MaxMemory(), peers.LowPercent-fairPercent))
 }
 
 // Relaxed reports cheaply that neither memory, nor disk, nor a peer is short. A caller then need not work out its net growth.
@@ -126,14 +113,6 @@ func (g *Gate) Relaxed(growth int64) bool {
 		return false
 	}
 	return g.Ample(growth) && g.peers.View().Full.Empty()
-}
-
-// JobGrowth returns the growth that ADDJOB must ask for. Without maxmemory-fair, a node that takes jobs takes one of any size.
-func (g *Gate) JobGrowth(bytes int64) int64 {
-	if g.fair.Load() || g.shards.MemoryLevel() > 0 {
-		return bytes
-	}
-	return min(bytes, 1)
 }
 
 // CheckCopy is Check for the copy of a job that a peer has admitted. Its limits are wider, because the nodes never hold exactly the same.
@@ -149,7 +128,7 @@ func (g *Gate) CheckCopy(queue string, growth int64, class Class) Cause {
 	switch {
 	case g.shards.Pressure() >= refusedFrom:
 		return Memory
-	case g.fair.Load() && g.shards.MemoryLevel() == 0 && !g.shares.admit(name, g.usageOf(name), growth, class, copyTolerance):
+	case g.shards.MemoryLevel() == 0 && !g.shares.admit(name, g.usageOf(name), growth, class, copyTolerance):
 		return LargeQueues
 	}
 	return None

@@ -3,7 +3,7 @@ package admission
 // Peers hand jobs over for the workers of this node, and keep their copies. That can fill this node beyond maxmemory without freeing
 // any other: jobs come in batches, and a worker whose follow-up is refused gives its job back and fetches the next one.
 //
-// With maxmemory-fair, the peers have little room for the follow-ups of a large queue. So the memory that handovers have taken counts
+// The peers have little room for the follow-ups of a large queue. So the memory that handovers have taken counts
 // neither against the reserve nor against a queue's part of it. Otherwise no job could finish.
 
 // maxOverrun is how many bytes above maxmemory such follow-ups may reach. It is a little more than package intake allows for handovers.
@@ -26,7 +26,7 @@ func (g *Gate) NoteHandover(queue string, bytes int64) {
 
 // fitsWithoutHandovers reports whether only handovers keep a follow-up from fitting into the reserve.
 func (g *Gate) fitsWithoutHandovers(used, limit, growth int64) bool {
-	if !g.fair.Load() || used+growth > limit+maxOverrun {
+	if used+growth > limit+maxOverrun {
 		return false
 	}
 	return fitsReserve(used-g.shares.trimHandedOver(used, limit), limit, growth)

@@ -10,7 +10,7 @@ import (
 // A job that is moved or replaced gets a new id. Its old entry stays, without the body, until all its holders know. If one of them does not
 // answer, a command that otherwise needs no memory leaves these *leftovers* at all other holders, for as long as that node is away.
 //
-// Invariant: leftovers take no node beyond its reserve, and with maxmemory-fair they leave room for the small queues. A removal is never
+// Invariant: leftovers take no node beyond its reserve, and they leave room for the small queues. A removal is never
 // refused: its job leaves an entry too, but frees its body.
 
 const (
@@ -54,7 +54,7 @@ func (g *Gate) checkLeftovers(queue []byte, bytes int64, class Class) Cause {
 			return Peers
 		}
 	}
-	if g.fair.Load() && !g.shares.admit(queue, own, bytes, FollowUp, 1) {
+	if !g.shares.admit(queue, own, bytes, FollowUp, 1) {
 		return LargeQueues
 	}
 	return None
@@ -71,7 +71,7 @@ func (g *Gate) checkLeftoversAt(u usage, bytes int64, class Class) Cause {
 	case u.limit <= 0:
 	case u.used+bytes > percent(u.limit, part):
 		return Memory
-	case !usesReserve && g.fair.Load() && !u.mayGrow(bytes, 1):
+	case !usesReserve && !u.mayGrow(bytes, 1):
 		return LargeQueues
 	}
 	return None

@@ -86,7 +86,7 @@ type Advised struct {
 // Unwrap returns the refusal.
 func (a *Advised) Unwrap() error { return a.error }
 
-// advise adds AdviceOnAcks to a refusal. It does so even without maxmemory-fair, because the queues may all be empty.
+// advise adds AdviceOnAcks to a refusal.
 func (g *Gate) advise(cause Cause, refusal error) error {
 	if advice := g.AdviceOnAcks(cause); advice != "" {
 		return &Advised{refusal, advice}

@@ -10,7 +10,7 @@ import (
 	"github.com/disqo/disqo/store/unit"
 )
 
-// With maxmemory-fair, a queue may grow only while it holds less than its share. The share is the same for all queues, and falls with
+// A queue may grow only while it holds less than its share. The share is the same for all queues, and falls with
 // the cube of the free memory:
 //
 //	the node uses   65%   67%   70%   73%    75%
@@ -114,7 +114,7 @@ func (g *Gate) Review(now unit.Millis) {
 			s.mu.Unlock()
 		}
 	}
-	if !g.fair.Load() || g.Ample(0) || now < s.reviewAt {
+	if g.Ample(0) || now < s.reviewAt {
 		return
 	}
 	s.reviewAt = now + reviewEvery

@@ -51,27 +51,24 @@ func (g *Gate) State() State {
 		st.Cause = Peers
 	case view.Full.Has(view.Leader):
 		st.Cause = Leader
-	case g.fair.Load() && usage{g.shares.largest.Load(), used, limit}.exceedsShare(1):
+	case usage{g.shares.largest.Load(), used, limit}.exceedsShare(1):
 		st.Cause = LargeQueues
 	}
 	return st
 }
 
-// LimitFor returns State.Limit for a node with that maxmemory, and otherwise the settings of this one.
+// LimitFor returns State.Limit for a node with that maxmemory.
 func (g *Gate) LimitFor(maxMemory int64) int64 {
-	if g.fair.Load() {
-		return percent(maxMemory, fairPercent)
-	}
-	return percent(maxMemory, peers.LowPercent)
+	return percent(maxMemory, fairPercent)
 }
 
 // Refusals returns how many changes were refused for a cause.
 func (g *Gate) Refusals(c Cause) uint64 { return g.refusals[c].Load() }
 
-// Refuse counts a refusal and returns its error. That is plain, or with maxmemory-fair a *Refusal. Either may be *Advised.
+// Refuse counts a refusal and returns its error. That is a *Refusal, or plain if queue is nil. Either may be *Advised.
 func (g *Gate) Refuse(cause Cause, queue []byte, plain error) error {
 	g.refusals[cause].Add(1)
-	if !g.fair.Load() || queue == nil {
+	if queue == nil {
 		return g.advise(cause, plain)
 	}
 	return g.advise(cause, &Refusal{cause: cause, queue: string(queue), usage: g.usageOf(queue), occupant: g.largestOccupant(), plain: plain})
@@ -89,7 +86,7 @@ func (g *Gate) CountDisk(err error) error {
 // the cause follows from the memory that they have reported. The error is plain if none is short, or if queue is empty.
 func (g *Gate) RefuseForCopies(queue []byte, plain error) error {
 	cause := Peers
-	short := g.fair.Load() && g.peersAbove(fairPercent) > 0
+	short := g.peersAbove(fairPercent) > 0
 	if short && g.peers.View().Full.Empty() {
 		cause = LargeQueues
 	}
@@ -122,7 +119,7 @@ func (r *Refusal) Error() string {
 	advice := "see the largest queues in disqo top"
 	switch r.cause {
 	case LargeQueues:
-		why = fmt.Sprintf("it holds %d bytes, and the remaining memory is kept for smaller queues (maxmemory-fair)", r.usage.held)
+		why = fmt.Sprintf("it holds %d bytes, and the remaining memory is kept for smaller queues", r.usage.held)
 		advice = "consume its jobs, add less at once"
 	case Peers:
 		why = "the nodes that would hold the copies are out of memory"
@@ -130,5 +127,5 @@ func (r *Refusal) Error() string {
 	return fmt.Sprintf("no room in the queue %.128q: %s; %s, or raise maxmemory", r.queue, why, advice) + r.occupant.sentence()
 }
 
-// Unwrap returns the error that the change gets without maxmemory-fair.
+// Unwrap returns the error without the cause and the queue.
 func (r *Refusal) Unwrap() error { return r.plain }

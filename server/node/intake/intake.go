@@ -119,7 +119,7 @@ func (in *Intake) receiveCopy(sh *shards.Shard, from nodeset.Node, e wire.Envelo
 // storeJob passes a message with a job to a locked shard, and tells the gate how much memory a handover has taken.
 func (in *Intake) storeJob(s *store.Shard, now unit.Millis, from nodeset.Node, e wire.Envelope, fx *model.Effects) error {
 	m, isHandover := e.Message.(*wire.YourJob)
-	if !isHandover || !in.gate.Fair() || in.gate.Ample(0) {
+	if !isHandover || in.gate.Ample(0) {
 		return s.Receive(now, from, e, fx)
 	}
 	queue := []byte(m.Job.Queue)

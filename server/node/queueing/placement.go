@@ -23,7 +23,6 @@ func (qs *Queues) CheckAdd(spec model.Spec, async bool, growth int64) error {
 func (qs *Queues) place(spec *model.Spec, async bool, growth int64) error {
 	copies := qs.complete(spec, async)
 	if !qs.gate.Ample(max(0, growth)) {
-		growth = qs.gate.JobGrowth(growth)
 		if cause := qs.gate.Check(spec.Queue, growth, admission.New); cause != admission.None {
 			err := qs.checkPassingOn(spec, copies, cause)
 			peersMayRefuse := err != nil || qs.peersLimitFollowUp(spec)
@@ -44,7 +43,7 @@ func (qs *Queues) place(spec *model.Spec, async bool, growth int64) error {
 
 // peersLimitFollowUp reports whether too few peers would take a follow-up whatever the size of its queue.
 func (qs *Queues) peersLimitFollowUp(spec *model.Spec) bool {
-	return spec.Reserve && !spec.Replaces && spec.Fair && qs.gate.PeersForLargeQueues() < int(spec.Repl)
+	return spec.Reserve && !spec.Replaces && qs.gate.PeersForLargeQueues() < int(spec.Repl)
 }
 
 func (qs *Queues) fitsReserve(spec *model.Spec, growth int64) bool {
@@ -60,18 +59,17 @@ func (qs *Queues) fitsPeersReserve(spec *model.Spec, copies int) bool {
 	if !spec.Reserve || qs.rules.Book().For(spec.Queue).Ordered() {
 		return false
 	}
-	if qs.gate.Fair() && qs.gate.HasReserve() { // the queue has used up its part of it
+	if qs.gate.HasReserve() { // the queue has used up its part of it
 		return false
 	}
 	return qs.peers.View().Reachable.Len()-qs.gate.PeersWithoutReserve() >= copies
 }
 
-// complete sets Repl, Sync, Unheld, Reserve and Fair. It returns how many nodes must be able to hold the job.
+// complete sets Repl, Sync, Unheld and Reserve. It returns how many nodes must be able to hold the job.
 func (qs *Queues) complete(spec *model.Spec, async bool) (copies int) {
 	qs.fillCopies(spec)
 	spec.Unheld = qs.unheld(spec.Queue)
 	spec.Reserve = admission.ClassOf(spec) == admission.FollowUp
-	spec.Fair = qs.gate.Fair()
 	if async {
 		spec.Sync = 1
 		return int(spec.Repl)

@@ -62,7 +62,6 @@ type state struct {
 	finishedBytes   atomic.Int64 // the part of Used that finished jobs take
 	finishedEvicted atomic.Int64
 	texts           textbudget.Budget
-	protects        atomic.Bool // see ProtectRoom
 	evicting        atomic.Bool // see evictFinished
 	noEviction      atomic.Bool
 	defrag          defrag

@@ -69,7 +69,7 @@ func (b *tab) lists(section string, ids ...string) {
 // The page leads to the tasks, and these lead back. It reads only the tasks that it shows.
 func TestBatchPage(t *testing.T) {
 	t.Parallel()
-	nodes := servertest.Cluster(t, 2, "--http-port", "0")
+	nodes := servertest.Cluster(t, 2, "--http-port", "any")
 	c := nodes[0].Dial(t)
 	id, delivery := addBatch(t, c)
 	require.Equal(t, ":1\r\n", c.Do("NACK", delivery, "DELAY", "0", "REASON", "the batch cannot go on: NOPERM"))
@@ -122,7 +122,7 @@ func TestBatchPage(t *testing.T) {
 // While tasks are added and end, the page and the focus stay with the tasks that the user looks at.
 func TestBatchIsFollowed(t *testing.T) {
 	t.Parallel()
-	c := servertest.Start(t, "--http-port", "0", "--dashboard", "ro").Dial(t)
+	c := servertest.Start(t, "--http-port", "any", "--dashboard", "ro").Dial(t)
 	id, delivery := addBatch(t, c)
 	tasks := addTasks(c, id, 25)
 	park(t, c, delivery, batchArgs{"parts": []any{part("images", slices.Repeat([]string{"{}"}, 25)...)}})
@@ -159,7 +159,7 @@ func TestBatchIsFollowed(t *testing.T) {
 // A worker of 0.6 lists no dead tasks, and does not save the last state.
 func TestBatchOfOldWorker(t *testing.T) {
 	t.Parallel()
-	c := servertest.Start(t, "--http-port", "0").Dial(t)
+	c := servertest.Start(t, "--http-port", "any").Dial(t)
 	id, delivery := addBatch(t, c)
 	tasks := addTasks(c, id, 2)
 	park(t, c, delivery, batchArgs{"done": 98, "waiting": tasks})
@@ -180,7 +180,7 @@ func TestBatchOfOldWorker(t *testing.T) {
 // Parking is no failure and no retry, also after a real failure.
 func TestParkedBatch(t *testing.T) {
 	t.Parallel()
-	nodes := servertest.Cluster(t, 2, "--http-port", "0")
+	nodes := servertest.Cluster(t, 2, "--http-port", "any")
 	c := nodes[0].Dial(t)
 	id, delivery := addBatch(t, c)
 	b := open(t, nodes[1].Dial(t), "", false)
@@ -212,7 +212,7 @@ func TestParkedBatch(t *testing.T) {
 
 func TestMalformedBatches(t *testing.T) {
 	t.Parallel()
-	c := servertest.Start(t, "--http-port", "0").Dial(t)
+	c := servertest.Start(t, "--http-port", "any").Dial(t)
 	task := c.Job("images", "plain text")
 	withFields := func(fields string) string {
 		return `{"task":"disqo.batch","args":{"total":0,"done":0,"dead":0,"unknown":0,` + fields + `}}`
@@ -245,7 +245,7 @@ func TestMalformedBatches(t *testing.T) {
 // A user who may see the batch learns nothing about its tasks in other queues.
 func TestBatchOfLimitedUser(t *testing.T) {
 	t.Parallel()
-	c := servertest.Start(t, "--http-port", "0").Dial(t)
+	c := servertest.Start(t, "--http-port", "any").Dial(t)
 	id, delivery := addBatch(t, c)
 	park(t, c, delivery, batchArgs{"waiting": []string{c.Job("payroll", `{"task":"salary"}`), addTasks(c, id, 1)[0]}})
 	require.Equal(t, "+OK\r\n", c.Do("ACL", "SETUSER", "support", "on", ">s3cret", "~albums", "~images", "+@inspect"))

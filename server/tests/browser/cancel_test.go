@@ -22,7 +22,7 @@ func lease(t *testing.T, worker *servertest.Client, queue string) string {
 // At another node than the worker's, a user watches a job and cancels it.
 func TestProgressAndCancel(t *testing.T) {
 	t.Parallel()
-	nodes := servertest.Cluster(t, 2, "--http-port", "0")
+	nodes := servertest.Cluster(t, 2, "--http-port", "any")
 	c := nodes[0].Dial(t)
 	worker := nodes[1].Dial(t)
 	id := worker.Job("exports", "catalogue", "RETRY", "3600", "UNIQUE", "export:7")
@@ -59,7 +59,7 @@ func TestProgressAndCancel(t *testing.T) {
 // Jobs finish while the user is asked whether to cancel them.
 func TestCancelSparesResults(t *testing.T) {
 	t.Parallel()
-	nodes := servertest.Cluster(t, 2, "--http-port", "0")
+	nodes := servertest.Cluster(t, 2, "--http-port", "any")
 	c := nodes[0].Dial(t)
 	worker := nodes[1].Dial(t)
 	var running []string

@@ -19,7 +19,7 @@ import (
 // The form keeps a body that the user types while the previous one is being added.
 func TestNextBodyIsKept(t *testing.T) {
 	t.Parallel()
-	c := servertest.Start(t, "--http-port", "0").Dial(t)
+	c := servertest.Start(t, "--http-port", "any").Dial(t)
 	c.Job("mail", "waiting", "REPLICATE", "1")
 	b := open(t, c, "", false)
 	b.click("mail")
@@ -34,7 +34,7 @@ func TestNextBodyIsKept(t *testing.T) {
 // others.
 func TestUse(t *testing.T) {
 	t.Parallel()
-	c := servertest.Start(t, "--http-port", "0").Dial(t)
+	c := servertest.Start(t, "--http-port", "any").Dial(t)
 	b := open(t, c, "", false)
 	b.see("There is no queue.")
 	b.eval("window.same = true") // the value is lost if the page is reloaded
@@ -116,7 +116,7 @@ func TestUse(t *testing.T) {
 // The button Pause stops deliveries only. Another button refuses new jobs, after a question. Neither changes the other.
 func TestPause(t *testing.T) {
 	t.Parallel()
-	c := servertest.Start(t, "--http-port", "0").Dial(t)
+	c := servertest.Start(t, "--http-port", "any").Dial(t)
 	c.Job("mail", "x", "REPLICATE", "1")
 	b := open(t, c, "", false)
 	b.click("mail")
@@ -147,7 +147,7 @@ func TestPause(t *testing.T) {
 // A user can delete all dead jobs of a queue. The page first shows how many there are.
 func TestDeleteDeadJobs(t *testing.T) {
 	t.Parallel()
-	c := servertest.Start(t, "--http-port", "0").Dial(t)
+	c := servertest.Start(t, "--http-port", "any").Dial(t)
 	c.Job("mail", "alive", "REPLICATE", "1")
 	for range 3 {
 		require.Equal(t, ":1\r\n", c.Do("BURY", c.Job("mail", "x", "REPLICATE", "1")))
@@ -170,7 +170,7 @@ func TestDeleteDeadJobs(t *testing.T) {
 // If all consumers of a queue are busy, the page does not say that the queue has none.
 func TestBusyConsumers(t *testing.T) {
 	t.Parallel()
-	c := servertest.Start(t, "--http-port", "0").Dial(t)
+	c := servertest.Start(t, "--http-port", "any").Dial(t)
 	for _, queue := range []string{"busy", "left"} {
 		c.Job(queue, "x", "REPLICATE", "1")
 		c.Job(queue, "y", "REPLICATE", "1")
@@ -184,7 +184,7 @@ func TestBusyConsumers(t *testing.T) {
 // Names and bodies with HTML are shown as text.
 func TestHostileNames(t *testing.T) {
 	t.Parallel()
-	c := servertest.Start(t, "--http-port", "0").Dial(t)
+	c := servertest.Start(t, "--http-port", "any").Dial(t)
 	const evil = `<img src=x onerror="window.evil=1"><script>window.evil=1</script>`
 	queues := []string{evil, `a/b?c#d%2F`, "naïve queue", `"'&`, "\xff\x00\n", strings.Repeat("long", 100), "a:pause"}
 	for _, q := range queues {
@@ -215,7 +215,7 @@ func TestHostileNames(t *testing.T) {
 // The page is still correct after a reload if nothing happens in a queue, or if all its jobs are delayed.
 func TestQuietQueues(t *testing.T) {
 	t.Parallel()
-	c := servertest.Start(t, "--http-port", "0").Dial(t)
+	c := servertest.Start(t, "--http-port", "any").Dial(t)
 	for range 3 {
 		c.Job("still", "x", "REPLICATE", "1")
 	}
@@ -242,7 +242,7 @@ func TestQuietQueues(t *testing.T) {
 // In a cluster, the page pauses a queue on all nodes.
 func TestAllNodes(t *testing.T) {
 	t.Parallel()
-	nodes := servertest.Cluster(t, 2, "--http-port", "0")
+	nodes := servertest.Cluster(t, 2, "--http-port", "any")
 	c := nodes[0].Dial(t)
 	other := nodes[1].Dial(t)
 	c.Job("mail", "x")
@@ -268,7 +268,7 @@ func TestAllNodes(t *testing.T) {
 // All controls can be reached with the keyboard, and have names for screen readers.
 func TestKeyboard(t *testing.T) {
 	t.Parallel()
-	c := servertest.Start(t, "--http-port", "0").Dial(t)
+	c := servertest.Start(t, "--http-port", "any").Dial(t)
 	id := c.Job("mail", `{"a":1}`, "REPLICATE", "1")
 	require.Equal(t, ":1\r\n", c.Do("BURY", id))
 	b := open(t, c, "", false)
@@ -309,7 +309,7 @@ func TestKeyboard(t *testing.T) {
 // no page.
 func TestReadOnly(t *testing.T) {
 	t.Parallel()
-	c := servertest.Start(t, "--http-port", "0", "--dashboard", "ro", "--appendonly", "yes").Dial(t)
+	c := servertest.Start(t, "--http-port", "any", "--dashboard", "ro", "--appendonly", "yes").Dial(t)
 	id := c.Job("mail", "x", "REPLICATE", "1")
 	b := open(t, c, "", false)
 	const buttons = "[...document.querySelectorAll('main button, main summary, main [type=checkbox]')].filter((e) => e.checkVisibility() && !e.matches('.sort, .browse')).length"
@@ -349,7 +349,7 @@ func TestReadOnly(t *testing.T) {
 // A browser with the password sees everything.
 func TestPassword(t *testing.T) {
 	t.Parallel()
-	c := servertest.Start(t, "--http-port", "0").Dial(t)
+	c := servertest.Start(t, "--http-port", "any").Dial(t)
 	c.Job("mail", "x", "REPLICATE", "1")
 	require.Equal(t, "+OK\r\n", c.Do("CONFIG", "SET", "requirepass", "s3cret"))
 	require.Equal(t, "+OK\r\n", c.Do("AUTH", "s3cret"))
@@ -367,7 +367,7 @@ func TestPassword(t *testing.T) {
 // it lists queues that only other nodes have.
 func TestClusterTotals(t *testing.T) {
 	t.Parallel()
-	nodes := servertest.Cluster(t, 2, "--http-port", "0")
+	nodes := servertest.Cluster(t, 2, "--http-port", "any")
 	c := nodes[0].Dial(t)
 	other := nodes[1].Dial(t)
 	for range 3 {
@@ -389,7 +389,7 @@ func TestClusterTotals(t *testing.T) {
 // If a node is lost, the page shows how many jobs have too few copies, until another node has copies of them.
 func TestLostCopies(t *testing.T) {
 	t.Parallel()
-	nodes := servertest.Cluster(t, 3, "--http-port", "0")
+	nodes := servertest.Cluster(t, 3, "--http-port", "any")
 	c := nodes[0].Dial(t)
 	for range 50 {
 		c.Job("mail", "x", "REPLICATE", "3")

@@ -14,7 +14,7 @@ import (
 // The overview names a directive that differs, and the other node, until both are equal.
 func TestConfigDiffers(t *testing.T) {
 	t.Parallel()
-	nodes := servertest.Cluster(t, 2, "--http-port", "0")
+	nodes := servertest.Cluster(t, 2, "--http-port", "any")
 	c := nodes[0].Dial(t)
 	other := nodes[1].Dial(t)
 	require.Equal(t, "+OK\r\n", other.Do("CONFIG", "SET", "max-job-size", "1mb"))

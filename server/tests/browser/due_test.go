@@ -16,7 +16,7 @@ import (
 // The jobs that are due first come first, also if they are at several nodes and too many to read at once.
 func TestDelayedJobsByDueTime(t *testing.T) {
 	t.Parallel()
-	nodes := servertest.Cluster(t, 2, "--http-port", "0")
+	nodes := servertest.Cluster(t, 2, "--http-port", "any")
 	const jobs = 600
 	for i, n := range nodes {
 		var places []string
@@ -50,7 +50,7 @@ func TestDelayedJobsByDueTime(t *testing.T) {
 // A job's page says what happens at the end of its TTL, which depends on the profile, the queue's settings and the job.
 func TestEndOfTTL(t *testing.T) {
 	t.Parallel()
-	c := servertest.Start(t, "--http-port", "0", "--default-onexpire", "dead").Dial(t)
+	c := servertest.Start(t, "--http-port", "any", "--default-onexpire", "dead").Dial(t)
 	setSettings(t, c, "drops", "ONEXPIRE", "drop")
 	setSettings(t, c, "keeps", "ONEXPIRE", "dead")
 	const ofFramework = `{"job_class":"WelcomeJob","job_id":"7","queue_name":"mail","arguments":[]}`

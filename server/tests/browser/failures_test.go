@@ -24,7 +24,7 @@ func fail(t *testing.T, worker *servertest.Client, queue, body string, options .
 // trace, and retries its jobs.
 func TestOnCall(t *testing.T) {
 	t.Parallel()
-	nodes := servertest.Cluster(t, 2, "--http-port", "0")
+	nodes := servertest.Cluster(t, 2, "--http-port", "any")
 	other := nodes[0].Dial(t)
 	worker := nodes[1].Dial(t)
 	require.Equal(t, "+OK\r\n", worker.Do("CLIENT", "SETNAME", "web-3:4711:mailer"))
@@ -35,7 +35,7 @@ func TestOnCall(t *testing.T) {
 		failed = append(failed, fail(t, worker, "webhooks", fmt.Sprint("hook ", i), "DELAY", "3600", "REASON", "KeyError: 'to'\n  File \"mail.py\", line 7\n"+hostile))
 	}
 	scheduled := other.Job("webhooks", "tomorrow", "DELAY", "3600")
-	c := servertest.Start(t, "--http-port", "0").Dial(t) // joins after the jobs were copied
+	c := servertest.Start(t, "--http-port", "any").Dial(t) // joins after the jobs were copied
 	c.Meet(other)
 	servertest.Whole(t, other, worker, c)
 
@@ -83,7 +83,7 @@ func TestOnCall(t *testing.T) {
 // A job without a back-off never waits for a retry. The page of its queue names its error all the same.
 func TestFailingWithoutBackoff(t *testing.T) {
 	t.Parallel()
-	c := servertest.Start(t, "--http-port", "0").Dial(t)
+	c := servertest.Start(t, "--http-port", "any").Dial(t)
 	id := c.Job("mail", "x")
 	b := open(t, c, "", false)
 	b.click("mail")
@@ -100,7 +100,7 @@ func TestFailingWithoutBackoff(t *testing.T) {
 // The page of a job that kills its workers says so. The user buries it, and makes others of its kind die by themselves.
 func TestCrashes(t *testing.T) {
 	t.Parallel()
-	s := servertest.Start(t, "--http-port", "0")
+	s := servertest.Start(t, "--http-port", "any")
 	c := s.Dial(t)
 	id := c.Job("video", "huge")
 	b := open(t, c, "", false)
@@ -126,7 +126,7 @@ func TestCrashes(t *testing.T) {
 // The latest dead jobs come first, also among thousands.
 func TestLatestDeadFirst(t *testing.T) {
 	t.Parallel()
-	c := servertest.Start(t, "--http-port", "0").Dial(t)
+	c := servertest.Start(t, "--http-port", "any").Dial(t)
 	fresh := c.Job("hooks", "fresh")
 	ids := servertest.Each(c, make([]int, 3000), func(int) []string { return []string{"ADDJOB", "hooks", "old", "0"} })
 	servertest.Each(c, ids, func(reply string) []string {
@@ -145,7 +145,7 @@ func TestLatestDeadFirst(t *testing.T) {
 // The page of a job that has succeeded after all begins with its task and result, and nothing on it is red.
 func TestSuccessAfterRetry(t *testing.T) {
 	t.Parallel()
-	c := servertest.Start(t, "--http-port", "0").Dial(t)
+	c := servertest.Start(t, "--http-port", "any").Dial(t)
 	id := c.Job("orders", `{"task":"charge"}`, "KEEP", "3600")
 	require.Equal(t, ":1\r\n", c.Do("NACK", lease(t, c, "orders"), "REASON", "Timeout\nin gateway.py"))
 	b := open(t, c, "", false)
@@ -163,7 +163,7 @@ func TestSuccessAfterRetry(t *testing.T) {
 
 func TestPurgedQueueIsNotFailing(t *testing.T) {
 	t.Parallel()
-	c := servertest.Start(t, "--http-port", "0").Dial(t)
+	c := servertest.Start(t, "--http-port", "any").Dial(t)
 	for range 30 {
 		fail(t, c, "mail", "x", "DELAY", "3600", "REASON", "Timeout")
 	}

@@ -46,7 +46,7 @@ func jobsIn(t *testing.T, c *servertest.Client, queue, state string) (ids []stri
 // reads a result. If a node stops, the page says that its jobs may be missing.
 func TestFiveNodes(t *testing.T) {
 	t.Parallel()
-	nodes := servertest.Cluster(t, 4, "--http-port", "0")
+	nodes := servertest.Cluster(t, 4, "--http-port", "any")
 	var holders []*servertest.Client
 	for _, n := range nodes {
 		holders = append(holders, n.Dial(t))
@@ -63,7 +63,7 @@ func TestFiveNodes(t *testing.T) {
 	require.Contains(t, holders[2].Do("GETJOB", "FROM", "reports"), report)
 	require.Equal(t, ":1\r\n", holders[2].Do("ACKJOB", report, "RESULT", "12 pages "+hostile))
 
-	c := servertest.Start(t, "--http-port", "0").Dial(t) // joins after the jobs were copied
+	c := servertest.Start(t, "--http-port", "any").Dial(t) // joins after the jobs were copied
 	c.Meet(holders[0])
 	servertest.Whole(t, append(holders, c)...)
 	b := open(t, c, "", false)
@@ -111,7 +111,7 @@ func TestFiveNodes(t *testing.T) {
 // The search box finds queues, unique keys, and text as JSON encoders write it. Filters narrow the result.
 func TestSearch(t *testing.T) {
 	t.Parallel()
-	c := servertest.Start(t, "--http-port", "0").Dial(t)
+	c := servertest.Start(t, "--http-port", "any").Dial(t)
 	c.Job("mail", "by key", "UNIQUE", "user/7")
 	c.Job("mail", `{"path":"user\/7"}`, "DELAY", "3600")
 	c.Job("mail-eu", `{"name":"Zo\u00eb"}`)
@@ -151,7 +151,7 @@ func TestSearch(t *testing.T) {
 // A search shows its progress, and can be stopped and continued. If a step fails, the page says why.
 func TestStopSearch(t *testing.T) {
 	t.Parallel()
-	c := servertest.Start(t, "--http-port", "0").Dial(t)
+	c := servertest.Start(t, "--http-port", "any").Dial(t)
 	c.Job("mail", "needle")
 	b := open(t, c, "", false)
 	b.eval(`window.realFetch = fetch
@@ -172,7 +172,7 @@ func TestStopSearch(t *testing.T) {
 // Each action applies to the selected jobs that are in its state. All matches are more than one request can change.
 func TestSelection(t *testing.T) {
 	t.Parallel()
-	c := servertest.Start(t, "--http-port", "0").Dial(t)
+	c := servertest.Start(t, "--http-port", "any").Dial(t)
 	dead := c.Job("mail", "ada dead")
 	late := c.Job("mail", "ada late", "DELAY", "3600")
 	bury(t, c, dead)
@@ -224,7 +224,7 @@ func TestSelection(t *testing.T) {
 // The jobs in testdata were written by the frameworks themselves. Bodies that only look like theirs are shown as they are.
 func TestFrameworks(t *testing.T) {
 	t.Parallel()
-	c := servertest.Start(t, "--http-port", "0").Dial(t)
+	c := servertest.Start(t, "--http-port", "any").Dial(t)
 	b := open(t, c, "", false)
 	for _, test := range []struct{ file, name, args string }{
 		{"celery", "shop.tasks.send_mail", `"zoë@example.com", 12345678901234567890, template: "welcome"`},

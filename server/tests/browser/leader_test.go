@@ -11,7 +11,7 @@ import (
 // The table of nodes shows which one is the leader.
 func TestLeader(t *testing.T) {
 	t.Parallel()
-	c := servertest.Start(t, "--http-port", "0").Dial(t)
+	c := servertest.Start(t, "--http-port", "any").Dial(t)
 	b := open(t, c, "", false)
 	c.Meet(servertest.Start(t).Dial(t))
 	b.see("leader)")

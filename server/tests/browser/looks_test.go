@@ -121,7 +121,7 @@ func addCustomer(t *testing.T, c, worker *servertest.Client) (done, running stri
 // All views fit a desktop and a phone while a cluster is under load.
 func TestLooks(t *testing.T) {
 	t.Parallel()
-	nodes := servertest.Cluster(t, 3, "--http-port", "0", "--appendonly", "yes", "--maxmemory", "64mb", "--slowlog-log-slower-than", "150")
+	nodes := servertest.Cluster(t, 3, "--http-port", "any", "--appendonly", "yes", "--maxmemory", "64mb", "--slowlog-log-slower-than", "150")
 	c := nodes[0].Dial(t)
 	ctx, stop := context.WithCancel(t.Context())
 	var load sync.WaitGroup

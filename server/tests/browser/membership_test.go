@@ -16,7 +16,7 @@ import (
 // A frozen node keeps its connections. The page calls it silent long before the cluster suspects it.
 func TestSilentNode(t *testing.T) {
 	t.Parallel()
-	c := servertest.Exec(t, "--http-port", "0", "--cluster-node-timeout", "600000").Dial(t)
+	c := servertest.Exec(t, "--http-port", "any", "--cluster-node-timeout", "600000").Dial(t)
 	peer := servertest.Exec(t, "--cluster-node-timeout", "600000")
 	c.Meet(peer.Dial(t))
 	b := open(t, c, "", false)
@@ -34,7 +34,7 @@ func TestJoinWithoutPeer(t *testing.T) {
 	require.NoError(t, err)
 	defer func() { require.NoError(t, mute.Close()) }()
 	join := fmt.Sprintf("%s@%d", mute.Addr(), mute.Addr().(*net.TCPAddr).Port)
-	c := servertest.Start(t, "--http-port", "0", "--join", join).Dial(t)
+	c := servertest.Start(t, "--http-port", "any", "--join", join).Dial(t)
 	b := open(t, c, "", false)
 	b.seeIn("#membership", "has found no peer")
 	c.Meet(servertest.Start(t).Dial(t))

@@ -18,7 +18,7 @@ import (
 // The dashboard works under a path. If the proxy names the path, the URL needs no slash at its end.
 func TestBehindAProxy(t *testing.T) {
 	t.Parallel()
-	c := servertest.Start(t, "--http-port", "0").Dial(t)
+	c := servertest.Start(t, "--http-port", "any").Dial(t)
 	node := &url.URL{Scheme: "http", Host: "127.0.0.1:" + c.Info("server", "http_port")}
 	under := func(path, named string) http.Handler {
 		return http.StripPrefix(path, &httputil.ReverseProxy{Rewrite: func(r *httputil.ProxyRequest) {

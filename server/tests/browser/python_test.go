@@ -52,7 +52,7 @@ func startPython(t *testing.T, s *servertest.Server) {
 // A trace opens on the user's line, and the overview understands the worker's reason for a task that it does not know.
 func TestPythonWorker(t *testing.T) {
 	t.Parallel()
-	s := servertest.Start(t, "--http-port", "0")
+	s := servertest.Start(t, "--http-port", "any")
 	c := s.Dial(t)
 	startPython(t, s)
 	b := open(t, c, "", false)

@@ -14,7 +14,7 @@ import (
 // The overview of a full cluster shows the cause and the queue without a click, but not to a user who may not see that queue.
 func TestFullCluster(t *testing.T) {
 	t.Parallel()
-	nodes := servertest.Cluster(t, 3, "--http-port", "0", "--maxmemory", "64mb")
+	nodes := servertest.Cluster(t, 3, "--http-port", "any", "--maxmemory", "64mb")
 	limit := func(bytes string, of ...*servertest.Server) {
 		for _, n := range of {
 			require.Equal(t, "+OK\r\n", n.Dial(t).Do("CONFIG", "SET", "maxmemory", bytes))

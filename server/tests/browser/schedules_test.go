@@ -36,7 +36,7 @@ func (b *tab) cell(schedule, column, want string) {
 // browser, and can delete it.
 func TestSchedules(t *testing.T) {
 	t.Parallel()
-	c := servertest.Start(t, "--http-port", "0").Dial(t)
+	c := servertest.Start(t, "--http-port", "any").Dial(t)
 	b := open(t, c, "", false)
 	_, err := chromedp.Call(b.ctx, emulation.SetTimezoneOverride, emulation.SetTimezoneOverrideParams{TimezoneID: "Asia/Kolkata"})
 	require.NoError(t, err)
@@ -81,7 +81,7 @@ func TestSchedules(t *testing.T) {
 // Names with HTML or in other scripts are shown as text, and long ones fit the screen. Each schedule can be deleted.
 func TestHostileSchedules(t *testing.T) {
 	t.Parallel()
-	c := servertest.Start(t, "--http-port", "0").Dial(t)
+	c := servertest.Start(t, "--http-port", "any").Dial(t)
 	const evil = `<img src=x onerror="window.evil=1"><script>window.evil=1</script>`
 	names := []string{evil, `a/b?c#d%2F`, "naïve name", `"'&`, "\xff\x00\n", strings.Repeat("long", 100), "夜間バッチ", "ночной", "تقرير ليلي", "a:pause", "constructor"}
 	const when = "CRON_TZ=America/Argentina/Buenos_Aires 0,5,10,15,20,25,30,35,40,45,50,55 8-17 1,2,3,4,5,6,7,8,9,10,11,12,13,14,15 JAN,FEB,MAR,APR MON-FRI"
@@ -120,7 +120,7 @@ func TestHostileSchedules(t *testing.T) {
 // The page shows 100 schedules, and more if the user wants. Without the right to act, it has no buttons to delete them.
 func TestManySchedules(t *testing.T) {
 	t.Parallel()
-	c := servertest.Start(t, "--http-port", "0", "--dashboard", "ro").Dial(t)
+	c := servertest.Start(t, "--http-port", "any", "--dashboard", "ro").Dial(t)
 	for i := range 250 {
 		setSchedule(t, c, fmt.Sprintf("report-%03d", i), "@daily", "reports", "x", "0")
 	}
@@ -154,7 +154,7 @@ func storedJob(t *testing.T, c *servertest.Client) (job []any, catchUp bool) {
 // A user adds a schedule with a preview of its times, and runs it. Editing keeps whatever the user does not touch.
 func TestEditSchedule(t *testing.T) {
 	t.Parallel()
-	c := servertest.Start(t, "--http-port", "0").Dial(t)
+	c := servertest.Start(t, "--http-port", "any").Dial(t)
 	b := open(t, c, "", false)
 	b.allow("400", "404")
 	b.visit("#/schedules")
@@ -228,7 +228,7 @@ func optionsOf(job []any) map[string][]any {
 // The page says why a schedule adds no jobs, and leads to the job that is in the way.
 func TestSkippedRuns(t *testing.T) {
 	t.Parallel()
-	c := servertest.Start(t, "--http-port", "0").Dial(t)
+	c := servertest.Start(t, "--http-port", "any").Dial(t)
 	id := c.Job("reports", "the dead one", "UNIQUE", "k")
 	c.GetOne("reports")
 	c.Expect("1", "BURY "+id)
@@ -242,7 +242,7 @@ func TestSkippedRuns(t *testing.T) {
 
 func TestInputPauseHoldsBackDueJobs(t *testing.T) {
 	t.Parallel()
-	c := servertest.Start(t, "--http-port", "0").Dial(t)
+	c := servertest.Start(t, "--http-port", "any").Dial(t)
 	c.Job("reminders", "b", "DELAY", "2")
 	c.Expect("in", "PAUSE reminders in")
 	open(t, c, "", false).see("paused: due jobs wait")

@@ -19,7 +19,7 @@ func setSettings(t *testing.T, c *servertest.Client, args ...string) {
 // followerAndLeader returns clients of the two nodes of a new cluster.
 func followerAndLeader(t *testing.T) (follower, leader *servertest.Client) {
 	t.Helper()
-	nodes := servertest.Cluster(t, 2, "--http-port", "0")
+	nodes := servertest.Cluster(t, 2, "--http-port", "any")
 	a := nodes[0].Dial(t)
 	b := nodes[1].Dial(t)
 	servertest.Until(t, "both know the leader", waitTimeout, func() bool {
@@ -168,7 +168,7 @@ func TestSettingsWithoutButtons(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			c := servertest.Start(t, append(setup.directives, "--http-port", "0")...).Dial(t)
+			c := servertest.Start(t, append(setup.directives, "--http-port", "any")...).Dial(t)
 			if setup.credentials != "" {
 				require.Equal(t, "+OK\r\n", c.Do("AUTH", "other"))
 			}

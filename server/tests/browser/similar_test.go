@@ -17,7 +17,7 @@ func TestSimilarErrorsAndNumbers(t *testing.T) {
 	t.Parallel()
 	for _, profile := range []string{"none", "production"} {
 		t.Run(profile, func(t *testing.T) {
-			nodes := servertest.Cluster(t, 2, "--http-port", "0", "--beanstalk-port", "any", "--profile", profile)
+			nodes := servertest.Cluster(t, 2, "--http-port", "any", "--beanstalk-port", "any", "--profile", profile)
 			c := nodes[0].Dial(t)
 			holder := nodes[1].Dial(t)
 			var charges []string

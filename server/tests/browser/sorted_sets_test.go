@@ -13,7 +13,7 @@ import (
 // A follower shows a sorted set with its scores, and offers only what works on members.
 func TestSortedSet(t *testing.T) {
 	t.Parallel()
-	c := servertest.StartNodes(t, 2, "--http-port", "0").Followers(t)[0].Dial(t)
+	c := servertest.StartNodes(t, 2, "--http-port", "any").Followers(t)[0].Dial(t)
 	require.Equal(t, ":4\r\n", c.Do("ZADD", "due", "1798689064123", "remind", "0.1", "beta", "0.1", "alpha", "-inf", "reset"))
 	b := open(t, c, "", false)
 	b.seeIn(".badge", "sorted set")

@@ -39,7 +39,7 @@ func (b *tab) shown(selector string) any {
 // The page follows a task through its steps, at another node than the worker's.
 func TestStepsOnPage(t *testing.T) {
 	t.Parallel()
-	nodes := servertest.Cluster(t, 2, "--http-port", "0")
+	nodes := servertest.Cluster(t, 2, "--http-port", "any")
 	c := nodes[0].Dial(t)
 	id := c.Job("orders", `{"task":"fulfil","args":{"order":7}}`)
 	b := open(t, nodes[1].Dial(t), "", false)
@@ -95,7 +95,7 @@ func TestStepsOnPage(t *testing.T) {
 // A task that has failed before sleeps like any other, also if lists get only the start of its body. One that fails after its sleep is retrying.
 func TestSleepingInLists(t *testing.T) {
 	t.Parallel()
-	c := servertest.Start(t, "--http-port", "0").Dial(t)
+	c := servertest.Start(t, "--http-port", "any").Dial(t)
 	var many []string
 	for i := range 999 {
 		many = append(many, fmt.Sprintf(`"step %d":{"value":%q}`, i, strings.Repeat("x", 238)))
@@ -148,7 +148,7 @@ func TestSleepingInLists(t *testing.T) {
 // The page of a batch notices when one of its tasks begins to sleep.
 func TestSleepingTaskOfBatch(t *testing.T) {
 	t.Parallel()
-	c := servertest.Start(t, "--http-port", "0").Dial(t)
+	c := servertest.Start(t, "--http-port", "any").Dial(t)
 	id, delivery := addBatch(t, c)
 	park(t, c, delivery, batchArgs{"waiting": addTasks(c, id, 1)})
 	b := open(t, c, "", false)
@@ -161,7 +161,7 @@ func TestSleepingTaskOfBatch(t *testing.T) {
 // A field "steps" of another shape is only a part of the body.
 func TestForeignSteps(t *testing.T) {
 	t.Parallel()
-	c := servertest.Start(t, "--http-port", "0").Dial(t)
+	c := servertest.Start(t, "--http-port", "any").Dial(t)
 	b := open(t, c, "", false)
 	for _, steps := range []string{
 		`5`, `null`, `["mix","bake"]`, `{"mix":5}`, `{"mix":{"minutes":5}}`, `{"a":{"until":"noon"}}`, `{"a":{"until":1e300}}`, `{"a":{"batch":"\ud800"}}`,

@@ -12,7 +12,7 @@ import (
 func TestMoreTabsThanConnections(t *testing.T) {
 	t.Parallel()
 	const connections = 6
-	c := servertest.Start(t, "--http-port", "0").Dial(t)
+	c := servertest.Start(t, "--http-port", "any").Dial(t)
 	b := open(t, c, "", false)
 	b.eval("window.tabs = []")
 	const lastHasLoaded = "tabs.at(-1).document.querySelector('.overview')?.hidden === false"

@@ -26,7 +26,7 @@ func sample(t *testing.T, name string, replacements ...string) string {
 // A click on a name lists the jobs of that task, whatever their size and spacing, and no job that only mentions it.
 func TestFilterByTask(t *testing.T) {
 	t.Parallel()
-	c := servertest.Start(t, "--http-port", "0").Dial(t)
+	c := servertest.Start(t, "--http-port", "any").Dial(t)
 	b := open(t, c, "", false)
 	large := strings.Repeat("QUJD", 100_000)
 	for i, test := range []struct {
@@ -68,7 +68,7 @@ func TestFilterByTask(t *testing.T) {
 // Arguments are shown by name. All matches of a task do not include the jobs that only the search finds.
 func TestSelectTask(t *testing.T) {
 	t.Parallel()
-	c := servertest.Start(t, "--http-port", "0").Dial(t)
+	c := servertest.Start(t, "--http-port", "any").Dial(t)
 	var id string
 	for range 60 {
 		id = c.Job("mail", `{"task":"send","args":{"order":7,"to":"ada"},"headers":{"traceparent":"00"}}`)
@@ -99,7 +99,7 @@ func batch(done, size int) string {
 // Lists and the page of a batch follow its counts through all states.
 func TestBatchProgress(t *testing.T) {
 	t.Parallel()
-	c := servertest.Start(t, "--http-port", "0").Dial(t)
+	c := servertest.Start(t, "--http-port", "any").Dial(t)
 	id := c.Job("images", batch(975, 4_000_000), "KEEP", "3600")
 	b := open(t, c, "", false)
 	seeEnded := func(where, ended string, percent int) {
@@ -140,7 +140,7 @@ func TestBatchProgress(t *testing.T) {
 
 func TestCancelBatch(t *testing.T) {
 	t.Parallel()
-	c := servertest.Start(t, "--http-port", "0").Dial(t)
+	c := servertest.Start(t, "--http-port", "any").Dial(t)
 	id := c.Job("images", batch(0, 0))
 	c.Job("images", `{"task":"resize"}`)
 	b := open(t, c, "", false)
@@ -166,7 +166,7 @@ func TestCancelBatch(t *testing.T) {
 // Arguments that are copied from a list find their jobs, however the JSON is spaced and escaped.
 func TestSearchArguments(t *testing.T) {
 	t.Parallel()
-	c := servertest.Start(t, "--http-port", "0").Dial(t)
+	c := servertest.Start(t, "--http-port", "any").Dial(t)
 	c.Job("mail", `{"task":"send","args":{"order":7,"to":"Zoë, \"Z\": 1","full name":{"parts":["a","b"],"ok":true},"n":-1.10}}`)
 	c.Job("mail", `{"task": "send", "args": {"order": 7, "to": "Zo\u00eb, \"Z\": 1", "full name": {"parts": ["a", "b"], "ok": true}, "n": -1.10}}`)
 	c.Job("mail", `{"task":"send","args":{"order":8,"n":7}}`)

@@ -15,7 +15,7 @@ import (
 // Resume says that it cannot end a pause-tube, and no other button makes that pause last.
 func TestTubePause(t *testing.T) {
 	t.Parallel()
-	s := servertest.Start(t, "--http-port", "0", "--beanstalk-port", "any")
+	s := servertest.Start(t, "--http-port", "any", "--beanstalk-port", "any")
 	c := s.Dial(t)
 	c.Job("mail", "x", "REPLICATE", "1")
 	pauseTube := func(seconds int) {

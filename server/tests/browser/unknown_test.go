@@ -15,7 +15,7 @@ import (
 // The overview names the tasks that the workers of any package give back, until their jobs run or are gone.
 func TestUnknownTasks(t *testing.T) {
 	t.Parallel()
-	nodes := servertest.Cluster(t, 2, "--http-port", "0")
+	nodes := servertest.Cluster(t, 2, "--http-port", "any")
 	c := nodes[0].Dial(t)
 	giveBack := func(queue, task, reason string) string {
 		return fail(t, c, queue, fmt.Sprintf(`{"task":%q}`, task), "FREE", "DELAY", "300", "REASON", reason)

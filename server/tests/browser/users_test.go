@@ -13,7 +13,7 @@ import (
 // A user who is limited to some queues sees those. Whatever is forbidden shows its error.
 func TestLimitedUser(t *testing.T) {
 	t.Parallel()
-	c := servertest.Start(t, "--http-port", "0").Dial(t)
+	c := servertest.Start(t, "--http-port", "any").Dial(t)
 	bury(t, c, c.Job("mail", "for ada"), "REASON", "bounced")
 	secret := c.Job("payroll", "salary of ada")
 	require.Equal(t, "+OK\r\n", c.Do("ACL", "SETUSER", "support", "on", ">s3cret", "~mail"))

@@ -13,7 +13,7 @@ import (
 // The pages show who works on what, also at another node.
 func TestWorkers(t *testing.T) {
 	t.Parallel()
-	nodes := servertest.Cluster(t, 2, "--http-port", "0")
+	nodes := servertest.Cluster(t, 2, "--http-port", "any")
 	c := nodes[0].Dial(t)
 	busy := nodes[1].Dial(t)
 	waiting := nodes[0].Dial(t)
@@ -55,7 +55,7 @@ func TestWorkers(t *testing.T) {
 // The overview counts a worker once, however many queues it waits for.
 func TestIdleWorkers(t *testing.T) {
 	t.Parallel()
-	nodes := servertest.Cluster(t, 2, "--http-port", "0")
+	nodes := servertest.Cluster(t, 2, "--http-port", "any")
 	for _, n := range nodes {
 		n.Dial(t).Send(string(servertest.Command("GETJOB", "FROM", "mail", "sms", "push")))
 	}

@@ -11,7 +11,7 @@ import (
 // The table of nodes has a column for zones only if a node has one.
 func TestZones(t *testing.T) {
 	t.Parallel()
-	c := servertest.Start(t, "--http-port", "0").Dial(t)
+	c := servertest.Start(t, "--http-port", "any").Dial(t)
 	b := open(t, c, "", false)
 	const hidden = "document.querySelector('td[data-label=Zone]')?.hidden"
 	b.until(hidden + " === true")

@@ -21,7 +21,7 @@ func TestCurl(t *testing.T) {
 	require.NoError(t, err)
 	blocks := consoleBlock.FindAllStringSubmatch(string(text), -1)
 	require.Len(t, blocks, 2, "one block starts the broker, one has the requests")
-	p := broker(t, "--http-port", "0")
+	p := broker(t, "--http-port", "any")
 	port := p.Dial(t).Info("server", "http_port")
 	const each = `curl() { command curl --silent --show-error --fail-with-body "$@" || exit 1; }
 `

@@ -20,7 +20,7 @@ func TestTLSAndUsers(t *testing.T) {
 	}
 	ca := servertest.NewAuthority(t)
 	cert, key := ca.Issue("broker")
-	p := broker(t, "--tls-port", "0", "--tls-cert-file", cert, "--tls-key-file", key, "--tls-ca-cert-file", ca.File, "--tls-auth-clients", "yes",
+	p := broker(t, "--tls-port", "any", "--tls-cert-file", cert, "--tls-key-file", key, "--tls-ca-cert-file", ca.File, "--tls-auth-clients", "yes",
 		"--user", "worker", "on", ">s3cret", "~mail", "+@produce", "+@consume")
 	port := p.Dial(t).Info("server", "tls_port")
 	cert, key = ca.Issue("worker")

@@ -210,7 +210,7 @@ func TestGoRedisTLSAndUsers(t *testing.T) {
 	ctx := testContext(t)
 	ca := servertest.NewAuthority(t)
 	cert, key := ca.Issue("broker")
-	p := broker(t, "--tls-port", "0", "--tls-cert-file", cert, "--tls-key-file", key, "--user", "worker", "on", ">s3cret", "~mail", "+@produce", "+@consume", "+show", "+qlen")
+	p := broker(t, "--tls-port", "any", "--tls-cert-file", cert, "--tls-key-file", key, "--user", "worker", "on", ">s3cret", "~mail", "+@produce", "+@consume", "+show", "+qlen")
 	addr := "127.0.0.1:" + p.Dial(t).Info("server", "tls_port")
 	for _, protocol := range []int{2, 3} {
 		c := goRedis(t, redis.Options{Addr: addr, TLSConfig: ca.Client(""), Username: "worker", Password: "s3cret", Protocol: protocol})

@@ -11,7 +11,7 @@ import (
 	"github.com/disqo/disqo/server/tests/servertest"
 )
 
-var cloneDirectives = []string{"--http-port", "0", "--appendonly", "yes", "--cluster-node-timeout", "3000"}
+var cloneDirectives = []string{"--http-port", "any", "--appendonly", "yes", "--cluster-node-timeout", "3000"}
 
 // startIn starts a node at a new address.
 func startIn(t *testing.T, dir string) *servertest.Server {

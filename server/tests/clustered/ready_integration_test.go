@@ -18,7 +18,7 @@ func TestReadyMeansCaughtUp(t *testing.T) {
 	for _, appendOnly := range []string{"yes", "no"} {
 		servertest.RunVirtual(t, "appendonly "+appendOnly, func(t *testing.T) {
 			const jobs = 2000
-			nodes := servertest.Cluster(t, 3, "--http-port", "0", "--appendonly", appendOnly)
+			nodes := servertest.Cluster(t, 3, "--http-port", "any", "--appendonly", appendOnly)
 			for i, old := range nodes {
 				old.Stop(t)
 				servertest.Each(nodes[(i+1)%3].Dial(t), make([]int, jobs), func(int) []string { return []string{"ADDJOB", "q", "b", "0"} })

@@ -22,7 +22,7 @@ func TestHungDisk(t *testing.T) {
 		hangs  memfs.Kind
 	}{{"always", memfs.Sync}, {"everysec", memfs.Sync}, {"everysec", memfs.Write}, {"no", memfs.Write}} {
 		servertest.RunVirtual(t, c.policy+" "+c.hangs.String(), func(t *testing.T) {
-			directives := []string{"--http-port", "0", "--cluster-node-timeout", "3000", "--appendonly", "yes", "--appendfsync", c.policy, "--aof-segment-size", "1mb"}
+			directives := []string{"--http-port", "any", "--cluster-node-timeout", "3000", "--appendonly", "yes", "--appendfsync", c.policy, "--aof-segment-size", "1mb"}
 			disk := memfs.New()
 			thaw := make(chan struct{})
 			nodes := []*servertest.Server{

@@ -63,7 +63,7 @@ func TestFirewallInOneDirection(t *testing.T) {
 		},
 	} {
 		servertest.RunVirtual(t, name, func(t *testing.T) {
-			s := cluster(t, 3, "--http-port", "0", "--cluster-node-timeout", "3000")
+			s := cluster(t, 3, "--http-port", "any", "--cluster-node-timeout", "3000")
 			s.c[0].Do("SCHEDULE", "s", "@every 1s", "ticks", "b", "0")
 			s.addBacklog()
 			block(s, true)

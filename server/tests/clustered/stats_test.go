@@ -13,7 +13,7 @@ import (
 // Every node knows how many jobs and consumers a queue has in the cluster, also over HTTP.
 func TestStatsOfCluster(t *testing.T) {
 	servertest.Virtual(t, func(t *testing.T) {
-		s := cluster(t, 3, "--http-port", "0")
+		s := cluster(t, 3, "--http-port", "any")
 		for range 5 {
 			s.c[0].Job("q", "x")
 			s.c[1].Job("q", "x")

@@ -65,7 +65,7 @@ func TestStopHandsOver(t *testing.T) {
 // While a server stops, /readyz says so, and jobs can no longer be fetched or added by HTTP.
 func TestStopIsSeenByProbes(t *testing.T) {
 	servertest.Virtual(t, func(t *testing.T) {
-		s := cluster(t, 2, "--http-port", "0")
+		s := cluster(t, 2, "--http-port", "any")
 		s.isolate(1)
 		c := s.nodes[0].Dial(t)
 		web := "http://" + net.JoinHostPort(s.nodes[0].IP().String(), c.Info("server", "http_port"))

@@ -56,7 +56,7 @@ func TestBacklogOfFailedNode(t *testing.T) {
 // If the original cannot answer when the clone starts, the clone withdraws as soon as it can.
 func TestCloneWithdrawsLater(t *testing.T) {
 	t.Parallel()
-	directives := []string{"--http-port", "0", "--appendonly", "yes", "--aof-segment-size", "1mb", "--cluster-node-timeout", "3000"}
+	directives := []string{"--http-port", "any", "--appendonly", "yes", "--aof-segment-size", "1mb", "--cluster-node-timeout", "3000"}
 	s := cluster(t, 3, directives...)
 	requireServes := func() {
 		servertest.Whole(t, s.c...)

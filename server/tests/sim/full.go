@@ -14,7 +14,7 @@ const (
 	drainsCheck    = "full drains"  // the workers of a full cluster can finish all accepted jobs
 	refusesCheck   = "full refuses" // a full cluster refuses new jobs
 	reopensCheck   = "full reopens" // the drained cluster accepts jobs again
-	fairShareCheck = "fair share"   // with maxmemory-fair, small queues work at each node while a large one is refused
+	fairShareCheck = "fair share"   // small queues work at each node while a large one is refused
 
 	fullMemory   = 512 << 10 // maxmemory of each node
 	fullBodyMin  = fullMemory / 128
@@ -29,9 +29,8 @@ const (
 // fullCluster has the cluster of these checks.
 type fullCluster struct {
 	*side
-	counter   *sim // counts the checks
-	draws     *rand.Rand
-	fairShare bool
+	counter *sim // counts the checks
+	draws   *rand.Rand
 }
 
 // incident is one queue that fills the cluster, and is drained. A task is a job, an element or a member.
@@ -51,12 +50,11 @@ type incident struct {
 
 func (s *sim) fillAndDrain() {
 	r := rand.New(rand.NewPCG(s.o.Seed, 85))
-	f := &fullCluster{side: newSide(s.o, r, drawFrom(r, []int{1, 2, 3, 3, 4, 5, 5, 5})), counter: s, draws: r, fairShare: r.IntN(2) == 0}
+	f := &fullCluster{side: newSide(s.o, r, drawFrom(r, []int{1, 2, 3, 3, 4, 5, 5, 5})), counter: s, draws: r}
 	defer f.reportTo(s)
 	if r.IntN(2) == 0 {
 		f.useProductionProfile()
 	}
-	f.sessionConfig().Get().MaxMemoryFair = f.fairShare
 	f.startNodes()
 	f.advance(firstRound)
 	for i, load := range drawWorkloads(r) {
@@ -67,16 +65,14 @@ func (s *sim) fillAndDrain() {
 }
 
 func (in *incident) run() {
-	in.note("%d nodes, fair share: %t; %q with the settings %q and bodies of %d bytes", len(in.procs), in.fairShare, in.add, in.settings, len(in.padding))
+	in.note("%d nodes; %q with the settings %q and bodies of %d bytes", len(in.procs), in.add, in.settings, len(in.padding))
 	setMaxMemory(in.procs, fullMemory)
 	if in.settings != "" {
 		in.drawNode().askAndWait("QSET " + in.queue + " " + in.settings)
 	}
 	in.advance(in.now + fullNewsTime)
 	in.fill()
-	if in.fairShare {
-		in.checkSmallQueues()
-	}
+	in.checkSmallQueues()
 	at := in.drawNode()
 	lowered := in.draws.IntN(3) == 0
 	if lowered {

@@ -198,7 +198,6 @@ func (p *proc) start() {
 	p.node = n
 	n.Shards.Observe(observer{&s.clients, p})
 	n.Shards.SetPolicy(s.sessionConfig().Get().JobPolicy())
-	n.Admission.SetFair(s.sessionConfig().Get().MaxMemoryFair)
 	p.chooseStages()
 	p.serveSessions()
 	n.AOF.SetReclaim(p.num%2*25, 0) // the other nodes compact only on request, or on a full disk

@@ -71,7 +71,7 @@ func TestConsumersWithoutPower(t *testing.T) {
 	connectRemote := ownNetwork(t)
 	ca := servertest.NewAuthority(t)
 	cert, key := ca.Issue("broker")
-	p := start(t, "--client-write-timeout", "1", "--http-port", "0", "--tls-port", "0", "--tls-cert-file", cert, "--tls-key-file", key)
+	p := start(t, "--client-write-timeout", "1", "--http-port", "any", "--tls-port", "any", "--tls-cert-file", cert, "--tls-key-file", key)
 	c := p.Dial(t)
 	web := loggedAddr(t, p, "http")
 	waits := []struct{ queue, from, to, request string }{
@@ -125,7 +125,7 @@ func TestConsumersWithoutPower(t *testing.T) {
 func TestIdleConsumersWithoutPower(t *testing.T) {
 	t.Parallel()
 	connectRemote := ownNetwork(t)
-	p := start(t, "--tcp-keepalive", "1", "--http-port", "0")
+	p := start(t, "--tcp-keepalive", "1", "--http-port", "any")
 	c := p.Dial(t)
 	for to, request := range map[string]string{p.Addr: "GETJOB FROM q\r\n", loggedAddr(t, p, "http"): longPoll} {
 		_, err := dialFrom(t, remote, to).Write([]byte(request))

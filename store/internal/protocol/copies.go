@@ -55,8 +55,7 @@ func (s *Shard) startCopies(now unit.Millis, h jobid.Handle, j *table.Slot, spec
 		others = s.pickPartners(now, j, wanted, own)
 	}
 	others = others.Or(s.pickCopies(now, s.tooFull(c), wanted-others.Len(), own.Or(others), others))
-	mayGetMore := spec.Fair && others.Len() < wanted
-	if mayGetMore || own.Len()+others.Len() < int(c.Sync()) { // ask also those that refused a job lately
+	if others.Len() < wanted { // nodes refuse copies by queue, so one that has refused another job may take this one
 		s.refusers = nodeset.Set{}
 		others = others.Or(s.pickCopies(now, s.tooFull(c), wanted-others.Len(), own.Or(others), others))
 	}

@@ -117,7 +117,6 @@ func TestExpiryKeepsTheLastErrorAndNeedsNoMemory(t *testing.T) {
 	t.Parallel()
 	for _, reason := range []string{"", "short", "expired", "expired\n  at f", string(traced.Reason)} {
 		r := storetest.LimitedShard(t, model.Rules{KeepsExpired: true})
-		r.S.Table.PrepayAttributes(true)
 		spec := r.Spec("q", "x")
 		spec.TTL = 3
 		id := r.Add(spec)

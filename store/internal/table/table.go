@@ -38,7 +38,6 @@ type Table struct {
 	used            int64       // bytes, see Used
 	usage           model.Usage // the parts of used, without Jobs
 	extra           int64       // see ExtraBytes
-	prepaid         int64       // see PrepayAttributes
 	texts           texts
 	examples        map[uint32]int          // by queue: how many of its jobs are examples; see failure_texts.go
 	reports         map[jobid.Handle]textID // progress texts; nil while there are none

@@ -2,17 +2,9 @@ package table
 
 import "github.com/disqo/disqo/store/model"
 
-// Used returns the bytes that the shard takes, by the estimate that maxmemory is compared with.
-func (s *Table) Used() int64 { return s.used + s.prepaid*int64(s.live-s.attributed) }
-
-// PrepayAttributes says whether Used counts attributes also for the jobs that have none yet. A failure or death gives a job attributes,
-// and cannot be refused. If they are prepaid, only ExtraBytes grows then.
-func (s *Table) PrepayAttributes(on bool) {
-	s.prepaid = 0
-	if on {
-		s.prepaid = AttributesSize
-	}
-}
+// Used returns the bytes that the shard takes, by the estimate that maxmemory is compared with. It counts attributes also for the
+// jobs that have none yet, because a failure or death gives a job attributes and cannot be refused. Only ExtraBytes grows then.
+func (s *Table) Used() int64 { return s.used + AttributesSize*int64(s.live-s.attributed) }
 
 // ExtraBytes returns the part of Used that deliveries and failures have added to jobs, besides attributes: tokens, ties, failures with
 // their texts, progress texts, yields and revisions.

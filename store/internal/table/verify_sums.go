@@ -204,7 +204,7 @@ func (s *Table) VerifySums(sum *Recount) error {
 	parts := s.recountUsage()
 	sum.addExtra(int64(tokenCost*len(s.tokens) + tieCost*len(s.ties)))
 	parts.Add(sum.usage)
-	parts.Jobs += s.prepaid * int64(s.live-sum.attributed)
+	parts.Jobs += AttributesSize * int64(s.live-sum.attributed)
 	switch {
 	case parts.Total() != s.Used():
 		return Broken("%d bytes are used, %d are accounted", parts.Total(), s.Used())
