@@ -14,7 +14,7 @@ func TestMeetOfTwo(t *testing.T) {
 	require.True(t, a.Members()[0].Self)
 	a.meet(b)
 	eventually(t, "both see each other", func() bool { return meshed([]*testNode{a, b}) })
-	require.Equal(t, Member{ID: a.id(), Host: "127.0.0.1", Port: a.options.ClientPort, BusPort: a.BusPort(), Version: 1}, b.Members()[1])
+	require.Equal(t, Member{ID: a.id(), Host: "127.0.0.1", Port: a.options.ClientPort, BusPort: a.BusPort(), Version: versionHigh}, b.Members()[1])
 	require.Equal(t, "127.0.0.1", a.Members()[0].Host)
 	eventually(t, "told", func() bool { return a.changes.Load() > 0 && b.changes.Load() > 0 })
 	eventually(t, "messages in both directions", func() bool {

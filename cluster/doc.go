@@ -14,7 +14,7 @@
 //   - maintain.go, member_changes.go: the loop that retries lost nodes and reports changes
 //   - meet.go, meet_reply.go, message.go: CLUSTER MEET
 //   - join.go, target.go, joined.go: the nodes that the configuration names, and whether this node has reached them
-//   - outdated.go: nodes of version 0.5 and older, which are refused
+//   - outdated.go: nodes of version 0.6 and older, which are refused
 //   - twin.go: another process with this node's id
 //   - roster.go, roster_saved.go: how all nodes learn which ones are gone
 //   - forget.go, removed.go: CLUSTER FORGET, and what the forgotten node does

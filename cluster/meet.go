@@ -38,14 +38,11 @@ type handshake struct {
 	began      time.Time
 	until      time.Time // when to give up
 	answeredBy []string  // ids of the nodes that replied; guarded by Cluster.mu
-
-	tried chan struct{} // capacity 1; signals a reply, or a failed try
 }
 
 // Meet forms one cluster with the node at a host and client port. If busPort is 0, it is port + 10000. If a host name
 // has several addresses, Meet contacts the nodes at all of them.
 //
-// Meet waits for the first try and the other node's hello, at most for meetPause, so that it can return admission.ErrOutdated.
 // nil means only that the attempt has begun. It lasts for cluster-node-timeout, but at least a second, and a failure is
 // logged. An error is one printable line.
 func (c *Cluster) Meet(host string, port, busPort int) error {
@@ -68,20 +65,14 @@ func (c *Cluster) Meet(host string, port, busPort int) error {
 		return ErrClosed
 	}
 	c.wake()
-	timeout := time.After(meetPause)
-	select {
-	case <-h.tried:
-		return c.awaitRefusal(h, timeout)
-	case <-timeout:
-		return nil
-	}
+	return nil
 }
 
 // addHandshake registers a handshake with a target.
 func (c *Cluster) addHandshake(t target, unlisted bool) (*handshake, error) {
 	now := c.now()
 	h := &handshake{ID: newID(), Host: t.host, Port: t.port, BusPort: t.bus, Handshake: true, unlisted: unlisted,
-		nonce: newNonce(), began: now, until: now.Add(max(meetTimeMin, c.o.NodeTimeout())), tried: make(chan struct{}, 1)}
+		nonce: newNonce(), began: now, until: now.Add(max(meetTimeMin, c.o.NodeTimeout()))}
 	if ip, err := netip.ParseAddr(t.host); err == nil {
 		if err := c.checkAddress(ip); err != nil {
 			return nil, err
@@ -102,26 +93,18 @@ func newNonce() uint64 {
 	return binary.BigEndian.Uint64(b[:])
 }
 
-// runHandshake repeats a handshake until it succeeds, the other node is refused, or its time is over.
+// runHandshake repeats a handshake until it succeeds, or its time is over.
 func (c *Cluster) runHandshake(h *handshake, t target) {
 	defer c.wake()
 	var reason string
-tries:
 	for c.ctx.Err() == nil {
 		ips, err := c.lookup(t.host)
 		if err == nil {
 			err = c.contactAll(h, ips, t.bus)
 		}
-		if err != nil {
-			signal(h.tried)
-		}
 		reason = shortReason(cmp.Or(err, errNoAnswer))
 		for range 10 {
 			c.sleep(meetPause / 10)
-			if _, err := c.refusal(h); err != nil {
-				reason = err.Error()
-				break tries
-			}
 			if c.finishHandshake(h, len(ips)) {
 				return
 			}

@@ -4,8 +4,6 @@ import (
 	"net/netip"
 	"slices"
 	"time"
-
-	"github.com/disqo/disqo/cluster/admission"
 )
 
 const repliesMax = 32 // replies sent at the same time
@@ -50,23 +48,19 @@ func (c *Cluster) handleMeetReply(m message) {
 		}
 		p := c.peers[m.id]
 		h.answeredBy = append(h.answeredBy, m.id)
-		knownOutdated := p != nil && p.meta.epoch == m.meta.epoch && p.outdated()
-		if !m.meta.outdated && !knownOutdated {
-			known := p != nil && p.knownBefore(h.began)
-			if undoes := known || m.meta.forgotYou || m.meta.removed || c.removed.Load(); undoes && !h.unlisted {
-				c.beginEpoch(true)
-				var nonce uint64
-				if p != nil && p.forgotten() && m.meta.forgotYou {
-					nonce = metAfterSplit
-					c.endSplit(m.id)
-				}
-				c.wg.Go(func() { c.sendMet(m.id, nonce, h.until) })
-			} else {
-				c.greet(m.id, m.meta.member(m.id).bus())
+		known := p != nil && p.knownBefore(h.began)
+		if undoes := known || m.meta.forgotYou || m.meta.removed || c.removed.Load(); undoes && !h.unlisted {
+			c.beginEpoch(true)
+			var nonce uint64
+			if p != nil && p.forgotten() && m.meta.forgotYou {
+				nonce = metAfterSplit
+				c.endSplit(m.id)
 			}
-			c.peers.unhide(m.id, m.meta.epoch, !h.unlisted)
+			c.wg.Go(func() { c.sendMet(m.id, nonce, h.until) })
+		} else {
+			c.greet(m.id, m.meta.member(m.id).bus())
 		}
-		signal(h.tried)
+		c.peers.unhide(m.id, m.meta.epoch, !h.unlisted)
 	}
 }
 
@@ -90,10 +84,6 @@ func (c *Cluster) sendMet(id string, nonce uint64, until time.Time) {
 
 // handleMeet handles a MEET. It may come from Options.Join, so it undoes no FORGET: the sender does that, with a new epoch.
 func (c *Cluster) handleMeet(m message) {
-	if m.meta.outdated {
-		c.lines.SayOutdated(admission.Unknown(""), m.id, m.meta.member(m.id).Address())
-		return
-	}
 	c.mu.Lock()
 	self := m.id == c.id
 	c.peers.unhide(m.id, m.meta.epoch, false)

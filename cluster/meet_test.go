@@ -60,7 +60,7 @@ func TestVersions(t *testing.T) {
 	id := newID()
 	for range 2 {
 		err := g.NotifyAlive(&memberlist.Node{Name: id, Meta: next.append(nil)})
-		require.ErrorContains(t, err, "it speaks versions 2..3 of the cluster protocol, this node 1..1")
+		require.ErrorContains(t, err, "it speaks versions 3..4 of the cluster protocol, this node 1..2; upgrade all nodes one release at a time")
 	}
 	require.Equal(t, 1, a.log.count("a node is refused"))
 	require.Equal(t, 1, a.log.count(id))

@@ -39,7 +39,7 @@ type Member struct {
 	NoAddr    bool // its address is not known
 	Failed    bool // gossip considers it dead, or it is Outdated or Replaced
 	Replaced  bool // a new node has taken its place; only Peers lists it
-	Outdated  bool // it ran version 0.5 or older when it was last heard of
+	Outdated  bool // it ran version 0.6 or older when it was last heard of
 	Leaving   bool
 	Leader    bool // only for Format; this package never sets it
 }

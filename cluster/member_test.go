@@ -74,7 +74,7 @@ func TestMetaAndMessages(t *testing.T) {
 	t.Parallel()
 	for _, m := range []meta{
 		{low: 1, high: 1},
-		{low: 1, high: 7, leaving: true, isolated: true, outdated: true, port: 55535, tls: 65535, bus: 65535, epoch: 1 << 50, ip: netip.MustParseAddr("1.2.3.4")},
+		{low: 1, high: 7, leaving: true, isolated: true, port: 55535, tls: 65535, bus: 65535, epoch: 1 << 50, ip: netip.MustParseAddr("1.2.3.4")},
 		{low: 0, high: 1, ip: netip.MustParseAddr("fe80::1"), zone: "eu-west-1a", sentinel: 26379},
 	} {
 		got, err := decodeMeta(append(m.append(nil), "more of a later version"...))
@@ -101,7 +101,7 @@ func TestMetaAndMessages(t *testing.T) {
 
 func TestZoneInMeta(t *testing.T) {
 	t.Parallel()
-	m := meta{low: 1, high: 1, tls: 7, outdated: true}
+	m := meta{low: 1, high: 1, tls: 7}
 	b := m.append(nil)
 	previous := string(b[:len(b)-len("ZSP")])
 	got, err := decodeMeta([]byte(previous))

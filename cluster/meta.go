@@ -8,9 +8,10 @@ import (
 )
 
 // The versions of the node protocol that this program speaks. Two nodes can work together if their ranges overlap.
+// Each release raises versionHigh, and sets versionLow to the versionHigh of the release before it.
 const (
-	versionLow  = 1
-	versionHigh = 1
+	versionLow  = 1 // all releases up to 0.7; see outdated.go
+	versionHigh = 2 // 0.8
 )
 
 const (
@@ -21,7 +22,7 @@ const (
 	flagForgotYou
 	flagMetEpoch // the met epoch is present
 	flagHostname // the host name is present
-	flagSince05  // a node without it is outdated, but so is one of 0.5
+	flagSince05  // always set, because 0.7 refuses a node without it
 )
 
 // meta is what a node tells all others about itself, by gossip. Its encoding is big-endian:
@@ -31,13 +32,12 @@ const (
 //	host name length u8 | host name, with flagHostname
 //
 // The address is empty if the node does not know it. Version 0.1 ends with the address, and version 0.2 with the TLS port.
-// Later versions may add bytes at the end, which are ignored.
+// These are read too, so that CheckVersions counts such nodes. Later versions may add bytes at the end, which are ignored.
 type meta struct {
 	low, high         int // lowest and highest version spoken
 	leaving, isolated bool
 	removed           bool // see Cluster.Removed
 	forgotYou         bool // only in the reply to a MEET: the sender has forgotten the receiver
-	outdated          bool // the node runs version 0.4 or older; see outdated.go
 	port, bus, tls    int
 	sentinel          int
 	epoch             int64 // Unix milliseconds; grows at each start and RESET, and at a MEET that undoes a RESET or FORGET
@@ -52,7 +52,7 @@ var errMeta = errors.New("what it says of itself cannot be read")
 
 // append appends the encoding, at most 364 bytes.
 func (m meta) append(b []byte) []byte {
-	var flags byte
+	flags := byte(flagSince05)
 	if m.leaving {
 		flags |= flagLeaving
 	}
@@ -64,9 +64,6 @@ func (m meta) append(b []byte) []byte {
 	}
 	if m.hostname != "" {
 		flags |= flagHostname
-	}
-	if !m.outdated {
-		flags |= flagSince05
 	}
 	if m.removed {
 		flags |= flagRemoved
@@ -99,14 +96,14 @@ func decodeMeta(b []byte) (meta, error) {
 	}
 	m := meta{low: int(b[0]), high: int(b[1])}
 	if m.low > versionHigh || m.high < versionLow {
-		return meta{}, fmt.Errorf("it speaks versions %d..%d of the cluster protocol, this node %d..%d", m.low, m.high, versionLow, versionHigh)
+		return meta{}, fmt.Errorf("it speaks versions %d..%d of the cluster protocol, this node %d..%d; upgrade all nodes one release at a time",
+			m.low, m.high, versionLow, versionHigh)
 	}
 	if len(b) < metaBytesMin {
 		return meta{}, errMeta
 	}
 	m.leaving = b[2]&flagLeaving != 0
 	m.isolated = b[2]&flagIsolated != 0
-	m.outdated = b[2]&flagSince05 == 0
 	m.removed = b[2]&flagRemoved != 0
 	m.forgotYou = b[2]&flagForgotYou != 0
 	m.port = int(binary.BigEndian.Uint16(b[3:]))

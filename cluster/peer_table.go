@@ -30,9 +30,7 @@ type peer struct {
 
 	onlyFromLink bool // known from the hello of a link but not from gossip, so it is not shown
 
-	outdatedHello bool // its latest hello has shown that it is outdated; see outdated.go
-	onTrial       bool // it was no member when gossip reported it, and its version may still keep it out
-	refused       bool // it is outdated and on trial, so it is not shown
+	outdated bool // its latest hello has shown that its version is too old; see outdated.go
 
 	hidden      bool // because of FORGET, or because it was RESET
 	didReset    bool // hidden because it was RESET
@@ -77,13 +75,13 @@ func (p *peer) visible() visibleState {
 	if !p.shown() {
 		return visibleState{}
 	}
-	return visibleState{true, p.failed, p.replaced(), p.outdated(), p.meta, p.knownIP}
+	return visibleState{true, p.failed, p.replaced(), p.outdated, p.meta, p.knownIP}
 }
 
 // shown reports whether the peer is shown as a member.
 func (p *peer) shown() bool {
 	switch {
-	case p.meta.isolated, p.onlyFromLink, p.refused:
+	case p.meta.isolated, p.onlyFromLink:
 		return false
 	case !p.hidden:
 		return true
@@ -128,7 +126,7 @@ func (p *peer) member(id string) Member {
 		m.Host = p.knownIP.String()
 	}
 	m.Replaced = p.replaced()
-	m.Outdated = p.outdated()
+	m.Outdated = p.outdated
 	m.NoAddr = m.Host == ""
 	m.Failed = p.failed || m.Replaced
 	return m
@@ -164,7 +162,7 @@ func (t peerTable) setAlive(id string, m meta, now time.Time) {
 	if m.epoch != p.meta.epoch {
 		p.notified = false
 		p.nextNotice = time.Time{}
-		p.outdatedHello = p.outdatedHello && wasMember // it may have been upgraded, and only members are dialled
+		p.outdated = p.outdated && wasMember // it may have been upgraded, and only members are dialled
 	}
 	if p.replaced() && m.epoch > p.replacedEpoch {
 		p.returnedAt = now
@@ -176,9 +174,6 @@ func (t peerTable) setAlive(id string, m meta, now time.Time) {
 	if !m.ip.IsValid() {
 		p.knownIP = old // the node was restarted and does not know its address yet
 	}
-	p.onTrial = p.onTrial || !wasMember
-	stillRefused := p.refused && p.outdatedHello
-	p.refused = p.onTrial && m.outdated || stillRefused
 	p.markAlive(now)
 	if stranger {
 		p.joinedAt = now
@@ -197,7 +192,7 @@ func (p *peer) markAlive(now time.Time) {
 	}
 	p.alive = true
 	p.dead = false
-	p.failed = p.outdated()
+	p.failed = p.outdated
 	p.onlyFromLink = false
 	p.tries = 0
 	p.nextTry = time.Time{}
@@ -271,8 +266,6 @@ func (t peerTable) expire(now time.Time, silence time.Duration) {
 			}
 		case p.forgotten():
 		case p.hidden && min(now.Sub(p.hiddenAt), now.Sub(p.stateSince)) >= resetTime, p.meta.isolated, p.onlyFromLink && now.Sub(p.stateSince) >= silence:
-			delete(t, id)
-		case p.refused && !p.hidden:
 			delete(t, id)
 		case p.dead && now.Sub(p.stateSince) >= resetGrace, now.Sub(p.stateSince) >= silence:
 			p.failed = true

@@ -24,7 +24,7 @@ type Hello struct {
 	Session  uint64     // identifies the connection; the dialling node chooses it, and the other repeats it
 	Leaving  bool       // the node is leaving the cluster
 	Boot     uint64     // identifies the process; changes at each start
-	Kinds    uint8      // the highest frame type that the node knows; versions up to 0.5 know too few, and are refused
+	Kinds    uint8      // the highest frame type that the node knows; versions up to 0.6 know too few, and are refused
 	To       nodeset.ID // the node that was dialled; zeros in an answer
 }
 

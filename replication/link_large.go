@@ -6,7 +6,7 @@ import "encoding/binary"
 //
 //   - It does not count for the size of the outbox, and the frames behind it do not age.
 //   - Each ping also takes a detour, over the way back of the peer's own link, which carries only pongs. The peer answers as soon as it
-//     has read some more of this link. So a pong still proves that the link has worked after its ping was sent. Version 0.6 ignores the detour.
+//     has read some more of this link. So a pong still proves that the link has worked after its ping was sent.
 
 const (
 	largeFrame = 32 << 10 // bytes

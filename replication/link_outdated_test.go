@@ -26,7 +26,7 @@ func outdatedHello(i byte) []byte {
 // A node of version 0.1 gets no link in either direction. It is told why, and the log names it once a minute.
 func TestOutdatedNodeIsRefused(t *testing.T) {
 	t.Parallel()
-	const path = "upgrade every node to 0.6 first"
+	const path = "upgrade every node to 0.7 first"
 	synctest.Test(t, func(t *testing.T) {
 		var log bytes.Buffer
 		n := &testNet{}
@@ -76,9 +76,9 @@ func TestHelloShowsVersion(t *testing.T) {
 		kinds    wire.Kind
 		outdated []bool
 	}{
-		"version 0.6":     {"test", wire.KindErase, []bool{false, false}},
-		"version 0.5":     {"test", wire.KindRateUse, []bool{true, true}},
-		"another cluster": {"other", wire.KindRateUse, nil},
+		"version 0.7":     {"test", wire.KindSave, []bool{false, false}},
+		"version 0.6":     {"test", wire.KindErase, []bool{true, true}},
+		"another cluster": {"other", wire.KindErase, nil},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()

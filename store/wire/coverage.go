@@ -15,7 +15,7 @@ type Coverage struct {
 	ByMajority bool // the node confirms no job that makes this report wrong, even if it is cut off
 
 	Counted []nodeset.ID // the peers whose copies the following fields include
-	Copies  uint8        // so many nodes hold each confirmed job, unless Scarce has its queue; 0: unknown, as with version 0.6
+	Copies  uint8        // so many nodes hold each confirmed job, unless Scarce has its queue; 0: unknown
 	Scarce  []Scarce
 	Omitted bool // there are more such queues than Scarce can have
 }

@@ -57,15 +57,15 @@ const (
 	KindClock    // see Clock
 	KindRevision // see Revised
 	KindRateUse
-	KindTagged   // no message has it; version 0.6 sends tagged fields only to nodes that know it
+	KindTagged   // no message has it
 	KindCoverage // see Coverage
 	KindErase    // see Erase
-	KindSave     // no message has it; the nodes that know it understand WORKING BODY
+	KindSave     // no message has it; it tells 0.7 from 0.6
 	endOfKinds
 )
 
-// CommonKinds is the highest kind that every peer knows: the last one of version 0.6. Nodes that know fewer are refused.
-const CommonKinds = KindErase
+// CommonKinds is the highest kind that every peer knows: the last one of version 0.7. Nodes that know fewer are refused.
+const CommonKinds = KindSave
 
 // LastKind is the highest kind that this version knows. Nodes name theirs when a link begins.
 const LastKind = endOfKinds - 1

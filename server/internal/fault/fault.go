@@ -66,7 +66,6 @@ var nodeErrors = []struct{ err, fault error }{
 	{queueing.ErrStalled, Reply("TRYAGAIN " + queueing.ErrStalled.Error())},
 	{queueing.ErrInterrupted, Reply("FAILED " + queueing.ErrInterrupted.Error())},
 	{ownercall.ErrOwnerSilent, Reply("TRYAGAIN no node that answers knows the job, and some node does not answer; CLUSTER NODES shows which")},
-	{ownercall.ErrOldMember, Reply("ERR " + ownercall.ErrOldMember.Error())},
 	{model.ErrTooManyAcks, Reply("TRYAGAIN " + model.ErrTooManyAcks.Error())},
 	{model.ErrNoJob, Reply("NOJOB Job not known in the context of this node.")},
 	{model.ErrTooLate, Reply("TOOLATE Half of job TTL already elapsed, you are no longer allowed to postpone the next delivery.")},

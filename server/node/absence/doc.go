@@ -6,8 +6,7 @@
 //     And the nodes whose copies it has counted are still members.
 //   - By that report, each job that the command concerns has more copies than nodes are missing.
 //
-// Each node reports the facts for this to its peers when they change (COVERAGE), so the decision needs no message. A node of 0.6 knows
-// the copies that exist only when it stops.
+// Each node reports the facts for this to its peers when they change (COVERAGE), so the decision needs no message.
 //
 //	excuse.go   the decision; read it first
 //	absence.go  what this node knows about its peers

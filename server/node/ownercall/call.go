@@ -255,9 +255,6 @@ func (call *Call) ask(now unit.Millis, stage callStage, logged *shards.AOFPos) {
 		}
 	}
 	call.takeOverHere(here, logged)
-	if len(call.asked) > 0 { // a link may have begun since the last round
-		call.Err = cmp.Or(call.Err, call.calls.checkMembers(&call.command))
-	}
 	if call.Err == nil {
 		call.openRound(round.Question{To: call.needed(), Send: call.send, Wait: ownerWait, Eager: true})
 	}

@@ -2,7 +2,6 @@ package ownercall
 
 import (
 	"bytes"
-	"errors"
 	"slices"
 	"time"
 
@@ -56,23 +55,9 @@ type OwnersError string
 
 func (call OwnersError) Error() string { return string(call) }
 
-// ErrOldMember is the error of WORKING BODY beside a node of version 0.6, which would drop the body and report success.
-var ErrOldMember = errors.New("WORKING BODY needs version 0.7 on all nodes, so nothing was changed; upgrade or forget the older nodes, or use NACK FREE BODY")
-
-// checkMembers returns an error if some member would not understand a command.
-func (cs *Calls) checkMembers(c *wire.Command) error {
-	if c.Op == wire.OpWorking && c.Body != nil && cs.peers.SomeLack(wire.KindSave) {
-		return ErrOldMember
-	}
-	return nil
-}
-
 // Run runs a command for the jobs that this node owns, and returns their tally. If there are others, it returns a call for them,
 // which has the tally from then on, and calls wake when it can go on. The call keeps no reference to the request.
 func (cs *Calls) Run(o *wire.Request, wake func(), logged *shards.AOFPos) (t Tally, call *Call) {
-	if t.Err = cs.checkMembers(&o.Command); t.Err != nil {
-		return t, nil
-	}
 	var rest []callJob
 	k := 0
 	t.Err = cs.runRequest(o, logged, func(r wire.Result, hint nodeset.Node) {
