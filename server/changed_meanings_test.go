@@ -16,7 +16,6 @@ func TestBracketsInTheDirectiveQueue(t *testing.T) {
 		"QGET api -> *6", "QGET [ab]c -> *6",
 		"QGET [test]mail -> *6", "QGET emails -> *-1", "QGET mail[xy] -> *6", "QGET fax -> *-1",
 	)
-	require.Equal(t, 1, strings.Count(s.Log.String(), "the brackets"))
 }
 
 func TestWarningOfTenantWhoControlsTheNode(t *testing.T) {

@@ -170,9 +170,6 @@ func Warnings(set *config.Set) []string {
 	if warning := cron.LocalZone().Warning(); warning != "" {
 		warnings = append(warnings, warning)
 	}
-	if warning := changedZoneWarning(os.Getenv("TZ")); warning != "" {
-		warnings = append(warnings, warning)
-	}
 	return warnings
 }
 

@@ -72,26 +72,6 @@ func TestMonitorWithoutQueuesGetsTotals(t *testing.T) {
 	require.NotContains(t, c.Do("INFO", "everything")+c.Do("PUBSUB", "CHANNELS"), "billing")
 }
 
-func TestUsersWhoLackQueuesAreNamed(t *testing.T) {
-	t.Parallel()
-	var directives []string
-	for _, user := range []string{"tracer +monitor", "watcher &disqo:dead:* +psubscribe", "ann ~a +info", "bob ~b +info",
-		"fine1 ~mail &news.* +@produce +@consume +show", "fine2 ~* +@all", "fine3 +backup +info", "fine4 +monitor off"} {
-		name, rules, _ := strings.Cut(user, " ")
-		directives = append(directives, strings.Fields("--user "+name+" on >pw "+rules)...)
-	}
-	srv := servertest.Start(t, directives...)
-	require.Contains(t, srv.Log.String(), `users=tracer refused=MONITOR`)
-	require.Contains(t, srv.Log.String(), `users=watcher refused="PSUBSCRIBE to disqo: channels"`)
-	require.Contains(t, srv.Log.String(), `users="ann bob" refused="" only-own=INFO`)
-	require.NotContains(t, srv.Log.String(), "fine")
-
-	c := srv.Dial(t)
-	require.Equal(t, ok+ok, c.Do("ACL", "SETUSER", "tracer", ">other")+c.Do("ACL", "SETUSER", "late", "on", "+slowlog"))
-	require.Equal(t, 1, strings.Count(srv.Log.String(), "users=tracer"))
-	require.Contains(t, srv.Log.String(), `users=late refused="SLOWLOG GET"`)
-}
-
 func TestNoEvictOfAWorkerIsAnsweredAndLogged(t *testing.T) {
 	t.Parallel()
 	srv := servertest.Start(t)
@@ -123,14 +103,4 @@ func TestPopsTakeLongNames(t *testing.T) {
 	require.Equal(t, bulk("a")+bulk("b")+nullBulk, c.Do("LPOP", long)+c.Do("RPOPLPUSH", long, "q")+c.Do("LPOP", long))
 	require.Equal(t, bulks("q", "b")+nullArray, c.Do("BLPOP", long, "q", "0")+c.Do("BLPOP", long, "0.001"))
 	servertest.Replied(t, "-FAILED queue name...", c.Do("BLPOP", strings.Repeat("n", 1<<16), "0"))
-}
-
-func TestRenamedCommandKeepsTheNameOfANewerOne(t *testing.T) {
-	t.Parallel()
-	srv := servertest.Start(t, "--rename-command", "qpurge", "flushdb")
-	c := srv.Dial(t)
-	c.Job("a", "x")
-	c.Job("b", "x")
-	require.Equal(t, ":1\r\n:1\r\n", c.Do("FLUSHDB", "a")+c.Do("QLEN", "b"))
-	require.Contains(t, srv.Log.String(), "names=[flushdb]")
 }

@@ -15,7 +15,6 @@ import (
 
 	"github.com/disqo/disqo/aof"
 	"github.com/disqo/disqo/cluster/network"
-	"github.com/disqo/disqo/server/acl"
 	"github.com/disqo/disqo/server/beanstalk"
 	"github.com/disqo/disqo/server/broker"
 	"github.com/disqo/disqo/server/broker/certs"
@@ -115,11 +114,6 @@ func New(o Options) (*Server, error) {
 	s.Config.OnChange(s.Apply)
 	s.commands.Parts[owedPart] = session.Part{Run: s.answerOwed, Arity: 3}
 	s.commands.Parts[driftPart] = session.Part{Run: s.answerDrift, Arity: 2}
-	if hidden := s.commands.Hidden(); len(hidden) > 0 {
-		s.Log.Warn("rename-command uses the names of newer commands, which clients cannot call now; choose other names", "names", hidden)
-	}
-	s.warnOfLimitedUsers(acl.Users{}, cfg.User)
-	s.Config.OnChange(s.followUsers)
 	return s, nil
 }
 

@@ -5,7 +5,7 @@ import (
 	"strings"
 )
 
-// nodeCommands affect the whole node. Version 0.3 refused them to tenants.
+// nodeCommands affect the whole node.
 var nodeCommands = []string{"acl", "backup", "client|pause", "cluster", "config", "shutdown"}
 
 // Warning says which commands for the whole node a tenant has got through a category, probably by accident. It is "" if there
@@ -23,6 +23,6 @@ func (u *User) Warning() string {
 	if len(forbid) == 0 {
 		return ""
 	}
-	return "unlike in version 0.3, this user may control the whole node, although it has only some queues; add " +
+	return "this user may control the whole node, although it has only some queues; add " +
 		strings.Join(forbid, " ") + ", or the same rules with + if that is meant"
 }

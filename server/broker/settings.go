@@ -85,7 +85,7 @@ func (b *Broker) declareQueues(cfg *config.Config) error {
 	for i := range patterns {
 		patterns[i] = cfg.Queue[i].Pattern
 	}
-	b.warnOfHidden(patterns) // brackets are among the warnings of the configuration
+	b.warnOfHidden(patterns)
 	return nil
 }
 

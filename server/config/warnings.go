@@ -6,8 +6,6 @@ import (
 	"regexp"
 	"slices"
 	"strings"
-
-	"github.com/disqo/disqo/server/config/rules"
 )
 
 // lineKey identifies what a line sets. A later line with the same key replaces it.
@@ -39,7 +37,7 @@ func (l *loader) remember(d *directive, line appliedLine) {
 func (l *loader) warnings() []string {
 	var list []string
 	for key, line := range l.applied {
-		for _, doubt := range []string{doubtOfWords(lookup(key.directive), line.args), l.doubtOfValue(key), doubtOfBrackets(key)} {
+		for _, doubt := range []string{doubtOfWords(lookup(key.directive), line.args), l.doubtOfValue(key)} {
 			if doubt != "" {
 				list = append(list, fmt.Sprintf("%s: %s: %s", line.at, key, doubt))
 			}
@@ -101,8 +99,6 @@ func (l *loader) doubtOfValue(key lineKey) string {
 		return "unlike in Redis, :: alone also serves IPv4; write ::* for IPv6 only, or 0.0.0.0 :: for both"
 	case name == "bind" && len(c.Bind) == 0:
 		return "unlike in Redis, * alone also serves IPv6; write -0.0.0.0 for IPv4 only, or * -::* for both"
-	case name == "bind" && slices.Equal(c.Bind, []string{"0.0.0.0"}):
-		return "unlike in version 0.3, 0.0.0.0 does not serve IPv6; write 0.0.0.0 :: for both, or -0.0.0.0 for IPv4 without this warning"
 	case name == "user":
 		return c.User.Get(key.key).Warning()
 	case name == "tls-ca-cert-file" && c.TLSCACertFile != "" && c.ServesTLS() && !l.isExplicit("tls-auth-clients"):
@@ -117,16 +113,6 @@ func (l *loader) doubtOfValue(key lineKey) string {
 		return doubtOfQuota(c, key.key)
 	}
 	return ""
-}
-
-// doubtOfBrackets warns of a glob that matches more queues than it did in version 0.3. The text has no backslash, because
-// the log would double it.
-func doubtOfBrackets(key lineKey) string {
-	if key.directive != "queue" || !rules.HasBrackets(key.key) {
-		return ""
-	}
-	return "the brackets also match any one of the characters between them, unless version 0.3 has stored this pattern; " +
-		"put one backslash before [ to match only a bracket, as in 0.3"
 }
 
 // doubtOfSize warns of a size below the least one that makes sense. 0 means no limit.

@@ -26,8 +26,6 @@ func TestWarnings(t *testing.T) {
 		"join 127.0.0.1 [2001:db8::1]:7711@17711":                       `without cluster-secret`,
 		"bind 127.0.0.1 -::1\ncluster-secret swordfish\njoin 192.0.2.1": `conf:3: .*only loopback`,
 		"cluster-port 0":                                                `unlike in Redis`,
-		"bind 0.0.0.0":                                                  `does not serve IPv6; write 0.0.0.0 ::`,
-		"queue [test]* TTL 2":                                           `conf:1: queue \[test\]\*: .*one backslash`,
 		"user ann >swordfish ~a:* +@all -acl +backup":                   `user ann: .*add -client\|pause -cluster -config -shutdown,`,
 		"bind ::":                       `also serves IPv4`,
 		"cluster-announce-ip 192.0.2.1": `without cluster-secret`,
@@ -38,7 +36,7 @@ func TestWarnings(t *testing.T) {
 		require.NotContains(t, warnings[0], "swordfish")
 	}
 	for _, text := range []string{
-		"bind 0.0.0.0 ::", "bind -0.0.0.0", "queue [test] TTL 2", "user ann ~* +@all", "user ann +@admin", "user ann ~a:* +@settings",
+		"bind 0.0.0.0 ::", "bind 0.0.0.0", "queue [test]* TTL 2", "user ann ~* +@all", "user ann +@admin", "user ann ~a:* +@settings",
 		"user ann ~a:* +@all -acl -backup -client|pause -cluster -config -shutdown +cluster|info",
 	} {
 		require.Empty(t, mustLoad(t, text).Warnings(), text)

@@ -32,7 +32,6 @@ type Table[C Entry] struct {
 	byName   map[string]C // by the name that clients use
 	original map[string]C // by the name in the catalog
 	public   []string     // names that errors may suggest; names from rename-command may be secret
-	hidden   []string     // see Hidden
 
 	publishName string   // what clients call PUBLISH; "" if it is disabled
 	reasonNames []string // and the commands that take a reason
@@ -70,11 +69,8 @@ func New[C Entry](run map[string]C, renames []config.Rename) (*Table[C], error) 
 			continue
 		case len(to) > LongestName:
 			return nil, fmt.Errorf("rename-command %s: the new name is longer than %d bytes", r.From, LongestName)
-		case c.byName[to] != none && !c.yields(to):
+		case c.byName[to] != none:
 			return nil, fmt.Errorf("rename-command %s <hidden>: there is another command of that name", r.From)
-		}
-		if c.byName[to] != none {
-			c.hidden = append(c.hidden, to)
 		}
 		c.byName[to] = original[strings.ToLower(r.From)]
 	}
@@ -100,14 +96,6 @@ func (c *Table[C]) AddTranslated(name string, cmd C) {
 	c.all = append(c.all, cmd)
 	c.original[name] = cmd
 }
-
-// yields reports whether rename-command may give the name of this command to another one.
-func (c *Table[C]) yields(name string) bool {
-	return c.byName[name] == c.original[name] && catalog.IsRecent(name)
-}
-
-// Hidden returns the commands whose names rename-command has given to others.
-func (c *Table[C]) Hidden() []string { return c.hidden }
 
 // All returns all commands, in the order of the catalog.
 func (c *Table[C]) All() []C { return c.all }
