@@ -68,6 +68,9 @@ type Log struct {
 	syncerAsleep bool // Append must wake the syncer
 	stats        Sizes
 
+	sharesSync      bool      // a caller of Secure syncs for the others
+	sharedSyncEnded sync.Cond // sharesSync has become false
+
 	verifiedSealed int // how many sealed segments Verify has checked
 
 	// Under mu: the segments after the head, and why the disk is full. See spares.go and nospace.go.
@@ -130,6 +133,7 @@ func newLog(o Options, lock io.Closer) *Log {
 		syncerDone: make(chan struct{}), allocatorDone: make(chan struct{}),
 	}
 	l.changed.L = &l.mu
+	l.sharedSyncEnded.L = &l.mu
 	l.keptByUrgent = o.SegmentSize / 4 * 5
 	l.slack = o.SegmentSize / 32 * 5 // the slack is larger than the largest batch
 	l.policy.Store(uint32(o.Policy))
@@ -177,6 +181,9 @@ func (l *Log) First() uint32 {
 // Start returns the number of the first segment that was part of this AOF when it was opened. Lower numbers
 // belonged to older AOFs.
 func (l *Log) Start() uint32 { return l.start }
+
+// SegmentSize returns the size of a new segment in bytes.
+func (l *Log) SegmentSize() int64 { return l.opts.SegmentSize }
 
 // Policy returns the sync policy.
 func (l *Log) Policy() Policy { return Policy(l.policy.Load()) }

@@ -19,11 +19,13 @@ const (
 	EverySec
 	// No leaves syncing to the kernel. Only the seal of a segment is synced.
 	No
+	// Auto is EverySec, except that Secure syncs before it returns.
+	Auto
 )
 
-var policies = [...]string{"always", "everysec", "no"}
+var policies = [...]string{"always", "everysec", "no", "auto"}
 
-// ParsePolicy returns the policy with that name: always, everysec or no.
+// ParsePolicy returns the policy with that name: always, everysec, no or auto.
 func ParsePolicy(name string) (Policy, bool) {
 	for i, n := range policies {
 		if n == name {

@@ -67,6 +67,8 @@ func (osFS) Remove(path string) error     { return os.Remove(path) }
 
 func (osFS) SyncDir(dir string) error { return disk.SyncDir(dir) }
 
+func (osFS) Free(dir string) (int64, error) { return disk.Free(dir) }
+
 func (osFS) Lock(path string) (io.Closer, error) {
 	lock, err := filelock.Lock(path)
 	if errors.Is(err, filelock.ErrHeld) {

@@ -45,6 +45,7 @@ func (l *Log) syncHead() error {
 	off := l.headUsed
 	pos := l.written.Load()
 	if l.headSynced >= off {
+		l.synced.Store(pos) // the last sync may have come between the write of a batch and the update of its position
 		return nil
 	}
 	if l.syncBlocked != nil {

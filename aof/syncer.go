@@ -4,11 +4,11 @@ import "time"
 
 const (
 	lazyWriteDelay = 20 * time.Millisecond // delay for records that nobody waits for
-	syncPeriod     = time.Second           // under EverySec
-	maxUnsynced    = 4 << 20               // bytes; under EverySec the head is synced at once if more are unsynced
+	syncPeriod     = time.Second           // under EverySec and Auto
+	maxUnsynced    = 4 << 20               // bytes; under those policies the head is synced at once if more are unsynced
 )
 
-// runSyncer is the goroutine that writes records nobody waits for, syncs under EverySec, and writes the idle
+// runSyncer is the goroutine that writes records nobody waits for, syncs periodically, and writes the idle
 // batch. It sleeps when there is nothing to do, and ends with stopSyncer or when the AOF has ended.
 func (l *Log) runSyncer() {
 	defer close(l.syncerDone)

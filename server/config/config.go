@@ -126,10 +126,10 @@ type Config struct {
 	// The append-only file (AOF).
 
 	AppendOnly               bool   // keep jobs on disk, see AOFDir
-	AppendFsync              string // "always", "everysec" or "no"
+	AppendFsync              string // "auto", "always", "everysec" or "no"
 	AutoAOFRewritePercentage int    // garbage that starts a rewrite, in per cent of the live data; 0 = never
 	AutoAOFRewriteMinSize    int64  // smaller logs are not rewritten
-	AOFSegmentSize           int64  // size of each file, 1mb..1gb
+	AOFSegmentSize           int64  // size of each file unless the disk is small, 1mb..1gb
 	AOFLoadTruncated         bool   // start even if the end of the AOF is incomplete
 	AOFEnqueueJobsOnce       bool   // at the next start, load the AOF and queue at once the jobs that were queued
 

@@ -43,7 +43,7 @@ var addedDirectives = []directive{
 	{"logformat", readable, enum(func(c *Config) *string { return &c.LogFormat }, "text", "text", "json"),
 		"format of the log"},
 	{"aof-segment-size", readable, size(func(c *Config) *int64 { return &c.AOFSegmentSize }, 32*mb, 1*mb, 1*gb),
-		"size of each file of the AOF; the disk needs space for two files more than the jobs fill"},
+		"size of each file of the AOF; a disk with space for fewer than 16 of them gets smaller ones"},
 	{"max-job-size", readable | settable, size(func(c *Config) *int64 { return &c.MaxJobSize }, 4*mb, 1*kb, 512*mb),
 		"largest body of a job"},
 	{"max-arguments", readable | settable, number(func(c *Config) *int { return &c.MaxArguments }, 65536, 16, 1<<20, "arguments"),

@@ -208,3 +208,29 @@ func TestErrorsNameTheMistake(t *testing.T) {
 		require.ErrorContains(t, err, want, line)
 	}
 }
+
+func TestOptionOverridesWhatWouldBeRefused(t *testing.T) {
+	t.Parallel()
+	dir := t.TempDir()
+	missing := filepath.Join(dir, "missing")
+	included := writeFile(t, dir, "more.conf", joinArgs([]string{"dir", missing}))
+	for _, row := range []struct {
+		line, option, value string
+	}{
+		{joinArgs([]string{"dir", missing}), "dir", dir},
+		{joinArgs([]string{"include", included}), "dir", dir},
+		{joinArgs([]string{"requirepass-file", missing}), "requirepass", "secret"},
+		{"requirepass-env DISQO_TEST_UNSET", "requirepass", "secret"},
+		{"port ${PORT}", "port", "7712"},
+		{"cluster-announce-port many", "advertise-port", "7712"},
+	} {
+		_, err := loadText(t, row.line)
+		require.Error(t, err, row.line)
+		s := mustLoad(t, row.line, "--"+row.option, row.value)
+		require.Equal(t, row.value, get(t, s, row.option), row.line)
+		require.Empty(t, s.Warnings(), row.line)
+	}
+	require.Equal(t, dir, mustLoad(t, "", "--dir", missing, "--dir", dir).Get().Dir)
+	_, err := loadText(t, "", "--dir", dir, "--dir", missing)
+	require.ErrorIs(t, err, fs.ErrNotExist)
+}

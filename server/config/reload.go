@@ -64,6 +64,9 @@ func (s *Set) Reload(check func(*Config) error, hasLog func(*Config) bool) (r Re
 	return r, nil
 }
 
+// fsyncByStrength has the values of appendfsync, the weakest first.
+var fsyncByStrength = []string{"no", "everysec", "auto", "always"}
+
 // keeps reports whether a reload leaves a directive as it is, although want has another value. Programs such as
 // logrotate cause reloads that nobody watches. So a reload never deletes an append-only file. And it makes syncing weaker,
 // lowers the limit at which jobs are evicted, or brings back a secret, only if somebody has edited that directive.
@@ -74,7 +77,7 @@ func (s *Set) keeps(name string, running, want *Config, hasLog func(*Config) boo
 	case "dir":
 		return running.AppendOnly
 	case "appendfsync":
-		weaker := running.AppendFsync == "always" || want.AppendFsync == "no"
+		weaker := slices.Index(fsyncByStrength, want.AppendFsync) < slices.Index(fsyncByStrength, running.AppendFsync)
 		return running.AppendOnly && weaker && want.AppendFsync == s.read.AppendFsync
 	case "maxmemory":
 		lower := want.MaxMemory > 0 && (running.MaxMemory == 0 || want.MaxMemory < running.MaxMemory)

@@ -32,6 +32,8 @@ type pendingAdd struct {
 	began    unit.Millis  // Ticks() at the start; 0 if the metrics do not need it
 	replaces bool         // the same EXEC or a later command may have removed a job, so this one stays even if the client goes
 	keeps    bool         // the same EXEC may have removed a job, so this one stays even with too few copies
+	refused  atomic.Bool  // the peers have refused the copies of an element, which stays all the same
+	sync     uint16       // the copies that it waits for
 	outcome  atomic.Int32
 	err      error       // of addFailed
 	unique   bool        // the job has a key, so it may have been added later than the command was executed
@@ -60,6 +62,9 @@ func (a *pendingAdd) Added(err error) {
 		a.short.Store(true)
 	}
 	if a.push {
+		if err != nil {
+			a.refused.Store(true)
+		}
 		err = nil
 	}
 	switch err {
@@ -119,6 +124,7 @@ func (s *Session) Add(spec *model.Spec, timeout unit.Millis, async bool) {
 	if err != nil {
 		if taken := asTaken(err); taken != nil {
 			s.Logged.Add(s.Node.Shards.Logged())
+			s.SecureIfSingle(spec.Sync)
 			WriteIDStatus(&s.Reply, &taken.ID)
 			return
 		}
@@ -126,13 +132,26 @@ func (s *Session) Add(spec *model.Spec, timeout unit.Millis, async bool) {
 		return
 	}
 	WriteIDStatus(&s.Reply, &id)
-	if waits {
-		a.id = id
-		a.unique = len(spec.Unique) > 0
-		if len(spec.Queue) <= maxNamedQueue {
-			a.queue = append(a.queue, spec.Queue...)
-		}
-		s.awaitCopies(a, len(s.Reply.B)-idReply, len(spec.Body), timeout)
+	if !waits {
+		s.SecureIfSingle(spec.Sync)
+		return
+	}
+	a.id = id
+	a.sync = spec.Sync
+	a.unique = len(spec.Unique) > 0
+	if len(spec.Queue) <= maxNamedQueue {
+		a.queue = append(a.queue, spec.Queue...)
+	}
+	s.awaitCopies(a, len(s.Reply.B)-idReply, len(spec.Body), timeout)
+}
+
+// SecureIfSingle is called when a reply confirms jobs that have waited for so many copies. If they may have only the one here, the
+// reply also waits for the disk. A wait for the default number of copies ends with one when no peer responds.
+func (s *Session) SecureIfSingle(copies uint16) {
+	view := s.Node.Peers.View()
+	if copies == 1 || view.Responsive().And(view.Reachable).Empty() {
+		s.Logged.Add(s.Node.Shards.Logged())
+		s.Logged.Secure()
 	}
 }
 
@@ -190,6 +209,7 @@ func (s *Session) takePendingAdd(jobs int, push bool) *pendingAdd {
 	a.left.Store(int32(jobs))
 	a.push = push
 	a.keeps = false
+	a.refused.Store(false)
 	return a
 }
 
@@ -228,6 +248,10 @@ func (a *pendingAdd) Step() bool {
 		if a.began != 0 {
 			s.Stats.Copies.Add(time.Duration(s.Ticks() - a.began))
 		}
+		if a.refused.Load() {
+			a.sync = 1
+		}
+		s.SecureIfSingle(a.sync)
 		if a.unique {
 			s.Logged.Add(s.Node.Shards.Logged())
 		} else if !a.push && a.released.Load() {
@@ -236,6 +260,7 @@ func (a *pendingAdd) Step() bool {
 	case addFailed:
 		if taken := asTaken(a.err); taken != nil {
 			s.Logged.Add(s.Node.Shards.Logged()) // the copy here may have been counted
+			s.SecureIfSingle(a.sync)
 			s.Out.Replace(&a.slot, func() { WriteIDStatus(&s.Reply, &taken.ID) })
 		} else {
 			a.fail(fault.Text(a.err))

@@ -321,8 +321,12 @@ func (s *Session) AddElements(p *queueing.Push, add func() (waiting int, err err
 	}
 	if !waits {
 		s.sparePendingAdd(a)
+		if err == nil {
+			s.SecureIfSingle(p.Sync)
+		}
 		return
 	}
+	a.sync = p.Sync
 	if a.left.Add(int32(waiting-len(p.Bodies))) == 0 {
 		a.outcome.CompareAndSwap(addWaits, addDone)
 	}

@@ -50,6 +50,8 @@ type Journal struct {
 	// Awaited says that the answer to the change must wait until the records are safe. The delivery of an at-least-once
 	// job alone does not set it: if its record is lost, the job is delivered again.
 	Awaited bool
+	// Sole says that the records have a new job whose sender keeps no copy. It may be confirmed with this copy alone.
+	Sole bool
 }
 
 // journalKeep is how many bytes of memory an empty Journal or Outbox keeps.
@@ -64,6 +66,7 @@ func (j *Journal) Reset() {
 	j.Buf = j.Buf[:0]
 	j.Ends = j.Ends[:0]
 	j.Awaited = false
+	j.Sole = false
 }
 
 // Expect makes room for about so many more records and bytes. Appending alone would copy a large journal five times.
@@ -86,6 +89,7 @@ func (j *Journal) Take(from *Journal) {
 	}
 	j.Buf = append(j.Buf, from.Buf...)
 	j.Awaited = j.Awaited || from.Awaited
+	j.Sole = j.Sole || from.Sole
 	from.Reset()
 }
 

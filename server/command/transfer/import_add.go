@@ -38,6 +38,7 @@ type jobImport struct {
 	item     *importItem
 	restored model.Restored
 	added    chan<- *jobImport
+	sync     uint16 // the copies that confirm it; 0 if it was not tried
 	waits    bool
 	stays    bool  // it is not withdrawn if it gets too few copies
 	err      error // of Added
@@ -75,6 +76,7 @@ func (c *importCall) startJobs(items []*importItem) *jobBatch {
 			continue
 		}
 		found, waits, err := n.Queues.Restore(&spec, &c.s.Logged)
+		j.sync = spec.Sync
 		if waits {
 			j.waits = true
 			j.stays = spec.Side != 0
@@ -150,8 +152,11 @@ func (j *jobImport) settle(found model.Presence, err error) {
 	switch it := j.item; {
 	case found != model.Absent:
 		it.outcome = presenceOutcomes[found]
-	case err == nil, err == model.ErrRefused && j.stays:
+	case err == nil:
 		it.outcome = dump.Added
+	case err == model.ErrRefused && j.stays:
+		it.outcome = dump.Added
+		j.sync = 1
 	case taken:
 		it.outcome = dump.KeyTaken
 	case err == model.ErrRemoved, err == model.ErrTooFewNodes, errors.Is(err, aof.ErrBusy):
@@ -186,4 +191,9 @@ func (b *jobBatch) finish() {
 	}
 	b.await(n.Waits.DeadlineIn(0))    // GiveUp adds a job that has enough copies by now
 	b.s.Logged.Add(n.Shards.Logged()) // another goroutine has added the jobs with keys
+	for i := range b.jobs {
+		if j := &b.jobs[i]; j.sync > 0 {
+			b.s.SecureIfSingle(j.sync)
+		}
+	}
 }

@@ -52,7 +52,7 @@ type Options struct {
 	FS          aof.FS     // default: the system's
 	Dir         string     // required
 	Policy      aof.Policy // when to sync
-	SegmentSize int64      // size of a file in bytes; 0 means the default of package aof
+	SegmentSize int64      // size of a file in bytes, unless the disk is small; 0 means the default of package aof
 	RefuseTorn  bool       // return an error if the end of the AOF is torn
 	QueueAll    bool       // after loading, queue all jobs that were queued, also if other nodes hold them
 	Peers       bool       // the node belongs to a cluster
@@ -98,7 +98,7 @@ func (a *AOF) aofOptions(o *Options) aof.Options {
 		}
 	}
 	return aof.Options{
-		FS: o.FS, Dir: o.Dir, Policy: o.Policy, SegmentSize: o.SegmentSize, RefuseTorn: o.RefuseTorn,
+		FS: o.FS, Dir: o.Dir, Policy: o.Policy, SegmentSize: aof.FitSegmentSize(o.fs(), o.Dir, o.SegmentSize), RefuseTorn: o.RefuseTorn,
 		Now: a.now, Salt: func() uint32 { return uint32(a.peers.Self.Rand()) }, Above: a.lastSegment, Manual: a.manual,
 		OnFail: onFail, OnSpace: a.compactSoon,
 		Alone: func() bool { return a.peers.View().Available().Empty() },

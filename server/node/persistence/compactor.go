@@ -233,7 +233,7 @@ func (c *compactor) reclaim() bool {
 		}
 	case len(sealed) == 0:
 		return false
-	case percent == 0 || sizes.Disk < rule.minSize.Load():
+	case percent == 0 || sizes.Disk < c.minSize():
 		return false
 	case garbage-c.spilled[sealed[0].Number] <= max(live/100*percent, sizes.Leeway/2):
 		// What spilled into the oldest segment was rewritten with the one before. The next rewrite would leave such a copy again.
@@ -248,6 +248,14 @@ func (c *compactor) reclaim() bool {
 		return true
 	}
 	return c.trackRewrite(func() error { return c.rewriteOldest(sealed) }) == nil
+}
+
+// minSize returns the size in bytes up to which the AOF is not rewritten. A disk that is too small for whole segments would be full first.
+func (c *compactor) minSize() int64 {
+	if c.generation.Log.SegmentSize() < c.generation.options.SegmentSize {
+		return 0
+	}
+	return c.aof.reclaimRule.minSize.Load()
 }
 
 // fullDiskPass is one rewrite of each segment on a full disk. Every change of the data begins a new one.

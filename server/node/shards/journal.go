@@ -19,6 +19,8 @@ type Journal struct {
 	Manual       bool        // no goroutine writes the buffer of Log
 	Renewing     atomic.Bool // it replaces an AOF whose files were changed, and is not complete yet
 	Renewal      Renewal
+
+	sole atomic.Uint64 // the aof.Pos after the latest records that are model.Journal.Sole
 }
 
 // Renewal writes an AOF again if another program has changed its files.
@@ -35,9 +37,12 @@ func (ss *Shards) Journal() *Journal { return ss.journal.Load() }
 // SetJournal sets the AOF for the changes that begin from now on. It may be nil.
 func (ss *Shards) SetJournal(j *Journal) { ss.journal.Store(j) }
 
-// commit waits until everything before a position is safe.
-func (j *Journal) commit(end aof.Pos) error {
+// commit waits until everything before end is safe. The records before sole may have no other copy.
+func (j *Journal) commit(end, sole aof.Pos) error {
 	err := j.Log.Commit(end)
+	if err == nil && sole > 0 {
+		err = j.Log.Secure(sole)
+	}
 	if err == nil && !j.Renewing.Load() {
 		return nil
 	}
@@ -49,6 +54,7 @@ func (j *Journal) commit(end aof.Pos) error {
 type AOFPos struct {
 	journal *Journal
 	end     aof.Pos
+	sole    bool // see Secure
 }
 
 // Journal returns the AOF of the position; nil for the zero position.
@@ -64,9 +70,15 @@ func (pos *AOFPos) Add(other AOFPos) {
 		return
 	}
 	if pos.journal != other.journal || pos.end < other.end {
-		*pos = other
+		pos.journal = other.journal
+		pos.end = other.end
 	}
+	pos.sole = pos.sole || other.sole
 }
+
+// Secure says that the answer confirms a job with a single copy. With the policy "auto", pos then waits for the disk, however far
+// Add moves it.
+func (pos *AOFPos) Secure() { pos.sole = pos.journal != nil }
 
 // Wait waits until everything before the position is safe, and sets pos to zero. If there is an error, the AOF has
 // failed, and the node with it: the caller must not answer.
@@ -76,8 +88,12 @@ func (pos *AOFPos) Wait() error {
 	}
 	j := pos.journal
 	end := pos.end
+	var sole aof.Pos
+	if pos.sole {
+		sole = end
+	}
 	*pos = AOFPos{}
-	return j.commit(end)
+	return j.commit(end, sole)
 }
 
 // Reservation is space in the AOF for the records of a change. The class says which part of the space may be used when
@@ -148,14 +164,27 @@ func (j *Journal) append(records *model.Journal, need Reservation) AOFPos {
 		return AOFPos{}
 	}
 	end := j.Log.Append(records.Buf, records.Ends, need.Bytes)
+	if records.Sole {
+		j.noteSole(end)
+	}
 	records.Reset()
-	return AOFPos{j, end}
+	return AOFPos{journal: j, end: end}
+}
+
+// noteSole makes the messages that wait for the AOF also secure the records before a position.
+func (j *Journal) noteSole(end aof.Pos) {
+	for {
+		known := j.sole.Load()
+		if known >= uint64(end) || j.sole.CompareAndSwap(known, uint64(end)) {
+			return
+		}
+	}
 }
 
 // Logged returns the position after everything that is in the AOF now.
 func (ss *Shards) Logged() AOFPos {
 	if j := ss.journal.Load(); j != nil {
-		return AOFPos{j, j.Log.End()}
+		return AOFPos{journal: j, end: j.Log.End()}
 	}
 	return AOFPos{}
 }
@@ -166,7 +195,9 @@ func (ss *Shards) Logged() AOFPos {
 type aofWaiter struct{ journal *Journal }
 
 // Wait implements replication.LogWait.
-func (w aofWaiter) Wait() error { return w.journal.commit(w.journal.Log.End()) }
+func (w aofWaiter) Wait() error {
+	return w.journal.commit(w.journal.Log.End(), aof.Pos(w.journal.sole.Load()))
+}
 
 // WhenSafe returns what delays a message until the records so far are safe. It returns nil if j is nil.
 func (j *Journal) WhenSafe() replication.LogWait {

@@ -135,8 +135,8 @@ func ExecFile(t testing.TB, file, dir string) *Process {
 // base returns the first arguments of every broker in real time.
 func base(dir string) []string { return append(process.Flags("127.0.0.1", 0, dir), policy()...) }
 
-// policy returns the directives for another appendfsync than the default, if the environment variable DISQO_TEST_POLICY is always, everysec or no. The arguments of a
-// test can override them.
+// policy returns the directives for another appendfsync than the default, if the environment variable DISQO_TEST_POLICY is always,
+// everysec or no. The arguments of a test can override them.
 func policy() []string {
 	fsync := os.Getenv("DISQO_TEST_POLICY")
 	if fsync == "" {

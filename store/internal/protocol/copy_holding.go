@@ -80,6 +80,9 @@ func (s *Shard) takeCopy(now unit.Millis, from nodeset.Node, m *wire.Copy, fx *m
 			s.Table.Copies(h).BecomeProvisional()
 		}
 		s.Table.JournalJob(h, fx)
+		if s.Table.IsRecording() && !m.Holders.Has(from) {
+			fx.Journal.Sole = true
+		}
 		s.checkOwner(now, h)
 	} else {
 		if s.Table.Slot(h).State() == jobstate.Acked {

@@ -1,0 +1,14 @@
+package disk
+
+import "golang.org/x/sys/windows"
+
+// Free returns how many bytes this user can still write to the volume of a directory.
+func Free(dir string) (int64, error) {
+	name, err := windows.UTF16PtrFromString(dir)
+	if err != nil {
+		return 0, err
+	}
+	var free uint64
+	err = windows.GetDiskFreeSpaceEx(name, &free, nil, nil)
+	return int64(free), err
+}
