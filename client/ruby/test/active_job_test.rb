@@ -99,8 +99,8 @@ class ActiveJobTest < DisqoTest
     Process.kill("INT", pid)
     line = "600 s for 1 running job: job #{id} (StubbornJob) of queue default; press Ctrl-C again to stop now"
     wait("the worker says what it waits for") { File.read(log).include?(line) }
-    first = Disqo::Timing.now
-    wait("a SIGINT is no copy of the first one") { Disqo::Timing.now > first + 0.1 }
+    first = Timing.now
+    wait("a SIGINT is no copy of the first one") { Timing.now > first + 0.1 }
     Process.kill("INT", pid)
     assert_predicate Process.wait2(pid).last, :success?
     assert_equal ["queued", 0], BROKER.show(id).values_at("state", "tries")

@@ -6,6 +6,8 @@ require "disqo/application"
 # The adapter, with workers in this process.
 class AdapterTest < DisqoTest
   Adapter = ActiveJob::QueueAdapters::DisqoAdapter
+  Application = Disqo.const_get(:Application)
+  Priority = Disqo.const_get(:Priority)
 
   class BlockJob < ActiveJob::Base
     class Again < StandardError; end
@@ -35,8 +37,8 @@ class AdapterTest < DisqoTest
     jobs = order.each_with_index.map { |priority, n| BlockJob.new(n).tap { |job| job.priority = priority } }
     jobs.reverse_each(&:enqueue)
     assert_equal(jobs.map(&:provider_job_id), jobs.map { @client.get("q").id })
-    assert_equal([1024, 1024], [0, nil].map { |priority| Disqo::Priority.of(priority) })
-    assert_equal([0, (2**32) - 1], [-1e300, Float::INFINITY].map { |priority| Disqo::Priority.of(priority) })
+    assert_equal([1024, 1024], [0, nil].map { |priority| Priority.of(priority) })
+    assert_equal([0, (2**32) - 1], [-1e300, Float::INFINITY].map { |priority| Priority.of(priority) })
     assert_raises(ArgumentError) { BlockJob.new.tap { |job| job.priority = "high" }.enqueue }
   end
 
@@ -50,11 +52,16 @@ class AdapterTest < DisqoTest
   def test_options_are_defaults_and_a_ttl_begins_when_the_job_is_due
     use(@client, ttl: 600, priority: 5, retry: 0)
     job = @broker.show(BlockJob.set(wait: 9000, priority: 1).perform_later.provider_job_id)
-    assert_equal [Disqo::Priority.of(1), true], [job["priority"], job["ttl"] > 9000]
-    assert_equal Disqo::Priority.of(5), @broker.show(BlockJob.perform_later.provider_job_id)["priority"]
-    assert_equal 1, @log.string.scan("runs after jobs without one").size
+    assert_equal [Priority.of(1), true], [job["priority"], job["ttl"] > 9000]
+    assert_equal Priority.of(5), @broker.show(BlockJob.perform_later.provider_job_id)["priority"]
     use(@client, unique: "key")
     assert_includes @log.string, "with unique:"
+  end
+
+  def test_an_unknown_option_is_an_error
+    %i[count_retries keep_place ack_on_return maxtires].product([true, false, nil]) do |name, value|
+      assert_includes assert_raises(ArgumentError) { Adapter.new(@client, name => value) }.message, name.to_s
+    end
   end
 
   def test_keep
@@ -118,10 +125,10 @@ class AdapterTest < DisqoTest
   end
 
   def test_a_fan_out_reserves_a_bounded_number_of_keys
-    keys = Disqo::CallKeys.new
-    start = Disqo::Timing.now
+    keys = Disqo.const_get(:CallKeys).new
+    start = Timing.now
     times = [0, 4, 31].map do |later|
-      Disqo::Timing.stub(:now, start + later) { Array.new(2500) { keys.keyed(["q", "", {}]).last[:unique_for] }.tally }
+      Timing.stub(:now, start + later) { Array.new(2500) { keys.keyed(["q", "", {}]).last[:unique_for] }.tally }
     end
     all = { 30 => 1000, 3 => 1000, nil => 500 }
     assert_equal [all, { 3 => 1000, nil => 1500 }, all], times
@@ -136,9 +143,9 @@ class AdapterTest < DisqoTest
   end
 
   def test_empty_options_are_not_set
-    use(@client, retry: "", ttl: "", priority: "", maxtries: "", timeout: "", unique: "", delay: "", keep_place: "")
+    use(@client, retry: "", ttl: "", priority: "", maxtries: "", timeout: "", unique: "", delay: "")
     jobs = Array.new(2) { BlockJob.new.tap { |job| job.priority = "" }.tap(&:enqueue) }
-    assert_equal([[Adapter::RETRY, 1024]] * 2,
+    assert_equal([[60, 1024]] * 2,
                  jobs.map { |job| @broker.show(job.provider_job_id).values_at("retry", "priority") })
     assert_equal 2, @broker.jobs
   end
@@ -215,7 +222,7 @@ class AdapterTest < DisqoTest
   end
 
   def test_the_worker_follows_the_queue_name_prefix
-    application = Disqo::Application.new(Logger.new(@log))
+    application = Application.new(Logger.new(@log))
     assert_equal [%w[default], %w[mail], ""], [application.queues([]), application.queues(%w[mail]), @log.string]
     ActiveJob::Base.stub(:queue_name_prefix, "staging") do
       assert_equal %w[staging_default], application.queues([])
@@ -225,7 +232,7 @@ class AdapterTest < DisqoTest
   end
 
   def test_the_worker_uses_the_client_of_the_adapter
-    application = Disqo::Application.new(Logger.new(@log))
+    application = Application.new(Logger.new(@log))
     ActiveJob::Base.stub(:queue_adapter, BlockJob.queue_adapter) do
       [nil, "", @broker.url].each { |url| ENV.stub(:fetch, url) { assert_same @client, application.client } }
       ENV.stub(:fetch, "disqo://worker:secret@127.0.0.1:1") { refute_same @client, application.client }

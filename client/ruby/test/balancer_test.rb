@@ -51,7 +51,7 @@ class BalancerTest < DisqoTest
     c.add("q", "")
     job = c.get("q")
     c.tell(job, "WORKING")
-    Disqo::Timing.stub(:now, Disqo::Timing.now + 11) { assert_equal 1, c.add("q", "") && c.tell(job, "ACKJOB") }
+    Timing.stub(:now, Timing.now + 11) { assert_equal 1, c.add("q", "") && c.tell(job, "ACKJOB") }
     assert_empty @log.string
   end
 

@@ -29,7 +29,7 @@ class BatchTest < DisqoTest
   end
 
   def test_short_jobs_and_adds_cost_no_thread_ping_or_renewal
-    Disqo::Timing.stub(:now, Disqo::Timing.now) do # however slow the machine is
+    Timing.stub(:now, Timing.now) do # however slow the machine is
       before = Thread.list
       through = watched
       5.times { through.add("q", "") }
@@ -54,7 +54,7 @@ class BatchTest < DisqoTest
 
   # A job that never expires gives its queue to the leader.
   def test_a_batch_keeps_the_order_of_the_queues
-    cluster.first(2).product([600, Disqo::Timing::TTL_MAX], [false, true]).each_with_index do |(node, ttl, turns), n|
+    cluster.first(2).product([600, Timing::TTL_MAX], [false, true]).each_with_index do |(node, ttl, turns), n|
       queues = %w[a empty b].map { |name| "#{name}#{n}" }
       through = client(node.url)
       queues.values_at(2, 0).each { |queue| through.add_all(queue, [queue[0]] * 3, ttl: ttl) }
@@ -78,13 +78,6 @@ class BatchTest < DisqoTest
     wait("the second job is back") { @commands.assoc("NACK") && @broker.show(second)["state"] == "queued" }
     stuck = false
     wait("both jobs are done") { @broker.jobs.zero? }
-  end
-
-  def test_a_node_that_does_not_know_local
-    @client.add_all("q", Array.new(20, ""))
-    work(watched { |words| "ERR syntax error: 'LOCAL'" if words.include?("LOCAL") }, threads: 1) { nil }
-    wait("all jobs are done") { @broker.jobs.zero? }
-    assert(@commands.any? { |words| words.include?("NOHANG") && !words.include?("LOCAL") })
   end
 
   def test_bodies_of_any_size_arrive_unchanged

@@ -45,8 +45,7 @@ class Broker
 
   def start
     @pid = Process.spawn(PROGRAM, "--port", port.to_s, "--bind", "127.0.0.1", "--dir", @dir, "--procs", "4",
-                         "--cluster-name", @name, "--appendonly", "yes", "--appendfsync", "always", *@tls_flags,
-                         %i[out err] => File.join(@dir, "log"))
+                         "--cluster-name", @name, *@tls_flags, %i[out err] => File.join(@dir, "log"))
     self.class.wait("the broker starts") { call("PING") == "PONG" }
   end
 
@@ -81,8 +80,8 @@ class Broker
     redis&.close
   end
 
-  # The fields of SHOW, or nil if the job is gone.
-  def show(id) = call("SHOW", id, "FULL")&.each_slice(2)&.to_h
+  # The fields of SHOW, or nil if this node has no copy of the job.
+  def show(id) = call("SHOW", id, "FULL", "LOCAL")&.each_slice(2)&.to_h
 
   def jobs = call("INFO", "jobs")[/registered_jobs:(\d+)/, 1].to_i
 end

@@ -13,7 +13,7 @@ class BusyWorkerTest < DisqoTest
     @refusal = nil # gets each command, as the block of a Proxy does
     @proxy = proxy(@broker) { |words| @refusal&.call(words) }
     @through = client(@proxy.url)
-    @clock = Disqo::Timing.now
+    @clock = Timing.now
   end
 
   def test_a_job_takes_one_round_trip
@@ -101,19 +101,12 @@ class BusyWorkerTest < DisqoTest
   end
 
   def test_a_refused_fetch_does_not_repeat_the_report
-    ["LEAVING it stops", "TRYAGAIN later", "ERR syntax error: 'LOCAL'"].each do |error|
+    ["LEAVING it stops", "TRYAGAIN later", "OOM no room"].each do |error|
       ids = @client.add_all("q", %w[1 2 3])
       @refusal = ->(words) { error if words.first == "GETJOB" && words.include?("LOCAL") }
       writes_of(3)
       assert_equal ids, commands("ACKJOB").map(&:last), error
     end
-  end
-
-  def test_a_result_stays_whole_beside_a_node_that_does_not_know_local
-    ids = @client.add_all("q", %w[LOCAL LOCAL LOCAL], keep: 600)
-    @refusal = ->(words) { "ERR syntax error: 'LOCAL'" if words.first == "GETJOB" && words.include?("LOCAL") }
-    writes_of(3) { |job| job.result = job.body }
-    assert_equal(%w[LOCAL] * 3, ids.map { |id| @client.wait(id).result })
   end
 
   def test_no_fetch_goes_with_the_report_of_a_suspect
@@ -154,7 +147,7 @@ class BusyWorkerTest < DisqoTest
       worker.stop if (count -= 1).zero?
     end
     @ends << -> { worker.stop }
-    Disqo::Timing.stub(:now, -> { @clock }) { assert Thread.new { worker.run(signals: []) }.join(Broker::LIMIT) }
+    Timing.stub(:now, -> { @clock }) { assert Thread.new { worker.run(signals: []) }.join(Broker::LIMIT) }
     @proxy.writes.map { |write| write.map(&:first) } - [%w[HELLO]]
   end
 end

@@ -54,7 +54,7 @@ class ClientTest < DisqoTest
     c = client(old.url)
     c.add("q", "a")
     join(old, later)
-    Disqo::Timing.stub(:now, Disqo::Timing.now + 10) { c.add("q", "b", replicate: 1) }
+    Timing.stub(:now, Timing.now + 10) { c.add("q", "b", replicate: 1) }
     old.stop("KILL")
     assert later.show(c.add("q", "c", replicate: 1, repeat: true))
   end
@@ -66,7 +66,7 @@ class ClientTest < DisqoTest
     c = client("#{first.url},#{given.url}")
     c.add("q", "a", replicate: 1)
     first.call("CLUSTER", "FORGET", forgotten.call("HELLO")[1])
-    Disqo::Timing.stub(:now, Disqo::Timing.now + 10) { c.add("q", "b", replicate: 1) }
+    Timing.stub(:now, Timing.now + 10) { c.add("q", "b", replicate: 1) }
     first.stop("KILL")
     assert given.show(c.add("q", "c", replicate: 1, repeat: true))
     given.stop("KILL")
@@ -97,7 +97,7 @@ class ClientTest < DisqoTest
     c.add("q", "a")
     [gone, b].each { |node| node.stop("KILL") }
     300.times do |n|
-      Disqo::Timing.stub(:now, Disqo::Timing.now + (n * 60)) { assert_raises(Disqo::Unreachable) { c.add("q", "b") } }
+      Timing.stub(:now, Timing.now + (n * 60)) { assert_raises(Disqo::Unreachable) { c.add("q", "b") } }
     end
     [[b, gone], [gone, b]].each do |back, other|
       other.stop("KILL")

@@ -28,7 +28,8 @@ class FailuresTest < DisqoTest
     end
   end
 
-  def test_the_default_backoff_grows_with_the_tries_up_to_a_limit
+  def test_without_a_backoff_of_the_broker_the_delay_grows_with_the_tries_up_to_a_limit
+    @broker.call("CONFIG", "SET", "default-backoff", "no")
     delays = Queue.new
     watched = proxy(@broker) { |words| (delays << words[2...-2]).then { nil } if words.first == "NACK" }
     [0, 1, 4, 20].each do |tries|
@@ -37,6 +38,14 @@ class FailuresTest < DisqoTest
       run_jobs(1, through: client(watched.url)) { raise "no" }
     end
     assert_equal [[], %w[DELAY 1], %w[DELAY 8], %w[DELAY 300]], Array.new(4) { delays.pop }
+  end
+
+  def test_the_default_backoff_of_the_broker_is_not_overridden
+    options = Queue.new
+    watched = proxy(@broker) { |words| (options << words[2...-2]).then { nil } if words.first == "NACK" }
+    @client.add("q", "")
+    run_jobs(2, through: client(watched.url)) { raise "no" }
+    assert_equal [[], []], Array.new(2) { options.pop }
   end
 
   def test_postpone_is_rounded_up
@@ -57,7 +66,7 @@ class FailuresTest < DisqoTest
   def test_a_job_whose_ttl_cannot_be_extended_is_replaced
     old = @client.add("q", "body", retry: 70, priority: 3, maxtries: 4, backoff: [2, 60])
     @client.tell(@client.get("q"), "NACK", "DELAY", 0)
-    run_jobs(1, through: beside_old_node) { raise Disqo::Postpone, 200_000 }
+    run_jobs(1, through: refusing_ttl) { raise Disqo::Postpone, 200_000 }
     assert_nil @broker.show(old)
     job = @broker.show(@broker.call("JSCAN", "BUSYLOOP").last.first)
     assert_equal ["body", 200_000, 70, 3, 3, 2, 60],

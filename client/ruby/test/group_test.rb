@@ -46,7 +46,7 @@ class GroupTest < DisqoTest
   def test_a_successor_keeps_the_group
     start("FAIR")
     first = @client.add("q", "x", group: "ann")
-    run_jobs(1, through: beside_old_node) { raise Disqo::Postpone, 2 * 86_400 }
+    run_jobs(1, through: refusing_ttl) { raise Disqo::Postpone, 2 * 86_400 }
     successor = @broker.call("JSCAN", "0", "BUSYLOOP", "STATE", "active").last.first
     assert_equal [false, "ann"], [successor == first, @broker.show(successor)["group"]]
   end

@@ -9,6 +9,8 @@ require_relative "proxy"
 
 # Starts brokers and workers, and ends them after the test.
 class DisqoTest < Minitest::Test
+  Timing = Disqo.const_get(:Timing)
+
   def setup
     @log = StringIO.new
     @ends = []
@@ -65,8 +67,8 @@ class DisqoTest < Minitest::Test
     Proxy.new(broker, &block).tap { |proxy| @ends << -> { proxy.close } }
   end
 
-  # A client for which no NACK can extend a TTL, as beside a node of version 0.3.
-  def beside_old_node = client(proxy(@broker) { |words| "OLDNODE upgrade it" if (%w[NACK TTL] - words).empty? }.url)
+  # A client for which no NACK can extend a TTL.
+  def refusing_ttl = client(proxy(@broker) { |words| "ERR refused" if (%w[NACK TTL] - words).empty? }.url)
 
   # Yields a RETRY that a worker must renew in time, and that outlasts the stalls of a busy machine.
   def with_short_lease

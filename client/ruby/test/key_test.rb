@@ -113,13 +113,6 @@ class KeyTest < DisqoTest
     assert_raises(Disqo::Unanswered) { losing("DELJOB").cancel(id) }
   end
 
-  def test_an_older_node
-    errors = { "REPLACE" => "ERR syntax error: 'REPLACE'", "UNFINISHED" => "BADID Invalid Job ID format." }
-    old = client(proxy(@broker) { |words| errors.values_at(*words).compact.first }.url)
-    assert_match(/version 0.6/, assert_raises(Disqo::Refused) { old.add("q", "", unique: "k", replace: true) }.message)
-    assert_match(/version 0.6/, assert_raises(Disqo::Refused) { old.cancel(old.add("q", "")) }.message)
-  end
-
   def test_active_job_sets_the_key
     jobs = [EditJob.perform_later("a"), MethodJob.perform_later, MethodJob.set(disqo_key: :b).perform_later,
             EditJob.perform_later, PlainJob.perform_later]

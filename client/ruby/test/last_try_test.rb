@@ -59,7 +59,7 @@ class LastTryTest < DisqoTest
       assert_equal [2, "IOError: no"], [@broker.show(id)["tries"], @broker.show(id)["reason"][/.*/]]
       @client.call("KICKJOB", id)
     end
-    assert_equal 1, @log.string.scan("count_retries").size
+    assert_equal 1, @log.string.scan("MAXTRIES 2 ends jobs").size
   end
 
   def test_retries_without_a_block
@@ -108,12 +108,6 @@ class LastTryTest < DisqoTest
     @client.call("QSET", "q", "MAXTRIES", 1, "KEEP", 600)
     assert_equal ["failed", [:enqueue_retry]], finish(add(FiberError), 1)
     assert_equal 1, @client.call("QLEN", "other")
-  end
-
-  def test_retries_need_not_count
-    FailingJob.queue_adapter = Adapter.new(@client, count_retries: false)
-    assert_equal ["failed", [*[:enqueue_retry] * 3, [4, IOError], :retry_stopped]], finish(add(IOError), 4)
-    refute_includes @log.string, "MAXTRIES"
   end
 
   private

@@ -23,9 +23,10 @@ class LeaseTest < DisqoTest
   end
 
   def test_a_lease_is_renewed_after_a_third_of_its_time_or_a_few_seconds
+    watch = Disqo.const_get(:LeaseWatch).new.tap(&:close)
     { 9 => 3, 600 => 4 }.each do |seconds, pause|
       @client.add(seconds, "", retry: seconds)
-      lease = Disqo::Lease.new(@client, @client.get(seconds)).tap(&:stop)
+      lease = Disqo.const_get(:Lease).new(@client, @client.get(seconds), watch).tap(&:stop)
       assert_equal pause, lease.send(:beat)
     end
   end
@@ -43,48 +44,11 @@ class LeaseTest < DisqoTest
     assert_equal [[nil], 0], [errors, @broker.show(id)["tries"]]
   end
 
-  def test_another_node_is_asked_if_the_delivering_one_has_lost_the_job
-    forgetful = proxy(@broker) { |words| "NOJOB not here" if words.first == "WORKING" }
-    c = client("#{forgetful.url},#{@broker.url}")
-    c.add("q", "", retry: 77)
-    assert_equal 77, c.tell(c.get("q"), "WORKING")
-  end
-
   def test_only_failed_deliveries_are_tries
     id = @client.add("q", "")
     @client.tell(@client.get("q"), "NACK")
     @client.get("q")
     @client.call("ENQUEUE", id)
     assert_equal [1, 1], [@client.get("q").tries, @broker.show(id)["additional-deliveries"]]
-  end
-
-  def test_a_node_of_the_previous_release
-    with_short_lease { |seconds| check_previous_release(broker, seconds) }
-  end
-
-  private
-
-  def check_previous_release(node, seconds)
-    asked = 0
-    old = proxy(node) do |words|
-      next "TOOLATE half of the TTL is over" if words.first == "WORKING"
-      next unless words.include?("WITHTRIES")
-
-      asked += 1
-      "ERR syntax error: 'WITHTRIES', did you mean 'WITHTOKEN'?"
-    end
-    c = client(old.url)
-    id = c.add("q", "", retry: seconds)
-    c.tell(c.get("q"), "NACK")
-    c.get("q")
-    c.call("ENQUEUE", id)
-    job = c.get("q")
-    assert_equal [1, 1], [job.tries, asked]
-    lease = Disqo::Lease.new(c, job)
-    wait("the handler is told when the lease ends") { job.lost? }
-    lease.stop
-    c.close
-    c.get("q")
-    assert_equal 2, asked, "a new connection asks again"
   end
 end

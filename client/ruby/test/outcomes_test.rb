@@ -61,15 +61,11 @@ class OutcomesTest < DisqoTest
     assert_equal "RangeError: no", @client.wait(id).reason
   end
 
-  def test_keep_place
-    @client.call("QSET", "*", "ORDERED")
-    { true => [0, 0], false => [2, 0], nil => [2, 1] }.each do |keep_place, expected|
-      queue = keep_place.inspect
-      CallJob.queue_adapter = Adapter.new(@client, keep_place: keep_place)
-      ids = Array.new(3) { CallJob.set(queue: queue).perform_later.provider_job_id }
-      perform(2, queues: [queue], &:retry_job)
-      assert_equal expected, [ids.index(@client.get(queue).id), @log.string.scan("keep_place").size]
-    end
+  def test_a_retry_without_an_error_gives_up_its_place
+    @client.call("QSET", "q", "ORDERED")
+    ids = Array.new(3) { CallJob.perform_later.provider_job_id }
+    perform(2, &:retry_job)
+    assert_equal [ids.last, ""], [@client.get("q").id, @log.string]
   end
 
   def test_a_continuation_keeps_its_place
@@ -90,12 +86,13 @@ class OutcomesTest < DisqoTest
 
   def test_a_job_that_kills_its_workers_has_limited_tries
     id = CallJob.perform_later.provider_job_id
+    maxtries = Adapter.const_get(:MAXTRIES)
     lose = ->(times) { times.times { @client.tell(@client.get("q"), "NACK") } }
     2.times do
-      lose.call(Adapter::MAXTRIES - 1)
+      lose.call(maxtries - 1)
       assert_kind_of Disqo::Retry, perform(1) { raise IOError }.first
     end
-    lose.call(Adapter::MAXTRIES)
+    lose.call(maxtries)
     perform(1) { nil }
     assert_equal ["dead", "its worker was lost 10 times"],
                  @broker.show(id).values_at("state", "reason").map { _1[/.*/] }
@@ -107,7 +104,7 @@ class OutcomesTest < DisqoTest
     @client.call("QSET", "q", "TTL", 600)
     id = CallJob.perform_later.provider_job_id
     perform(1) { raise ThreadError }
-    assert_equal Disqo::Priority.of(-5), @broker.show(id)["priority"]
+    assert_equal Disqo.const_get(:Priority).of(-5), @broker.show(id)["priority"]
     assert_operator @broker.show(id)["ttl"], :>, 9000
   end
 
@@ -130,7 +127,7 @@ class OutcomesTest < DisqoTest
   def test_a_retry_that_waits_for_another_queue_lets_other_jobs_pass
     @client.call("PAUSE", "other", "in")
     id = CallJob.perform_later.provider_job_id
-    assert_kind_of Disqo::NoRoom, perform(1) { raise FiberError }.first
+    assert_kind_of Disqo.const_get(:NoRoom), perform(1) { raise FiberError }.first
     assert_equal [1, 0], @broker.show(id).values_at("backing-off", "tries")
   end
 
@@ -140,18 +137,18 @@ class OutcomesTest < DisqoTest
     assert_nil perform(2) { |job| raise IOError if job.executions == 1 }.last
   end
 
-  def test_a_plain_retry_is_a_new_job_only_beside_an_old_node
-    refusals = ["OLDNODE upgrade it"] * 2
-    mixed = client(proxy(@broker) { |words| refusals.pop if words.include?("BODY") }.url)
+  def test_a_plain_retry_is_a_new_job_only_if_its_nack_is_refused
+    refusals = ["ERR refused"] * 2
+    refusing = client(proxy(@broker) { |words| refusals.pop if words.include?("BODY") }.url)
     @client.add("q", "a", keep: 600)
     jobs = []
-    run_jobs(4, through: mixed) do |job|
+    run_jobs(4, through: refusing) do |job|
       raise Disqo::Fail, "no" if (jobs << job).size == 4
 
       raise Disqo::Retry.new(0, body: job.body.succ)
     end
     assert_equal [%w[a b c d], 3], [jobs.map(&:body), jobs.map(&:id).uniq.size]
-    assert_equal ["no", 1], [@client.wait(jobs.last.id).reason, @log.string.scan("version 0.3").size]
+    assert_equal "no", @client.wait(jobs.last.id).reason
   end
 
   def test_a_retry_that_cannot_be_stored_is_not_lost

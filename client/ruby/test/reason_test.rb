@@ -11,9 +11,9 @@ class ReasonTest < DisqoTest
   end
 
   # Lets a job fail, and returns its reason.
-  def fail_once(through: @client, &handler)
+  def fail_once(&handler)
     id = @client.add("q", "x", maxtries: 1, keep: 600)
-    run_jobs(1, through: through, &handler)
+    run_jobs(1, &handler)
     reason = @broker.show(id)["reason"].dup.force_encoding(Encoding::UTF_8)
     assert_predicate reason, :valid_encoding?
     assert_equal reason[/.*/], @client.wait(id).reason
@@ -42,15 +42,5 @@ class ReasonTest < DisqoTest
       descend(500, IOError.new("no"))
     end
     assert_match(/^  \.\.\.\nCaused by KeyError: root\n  .*reason_test.rb/, reason)
-  end
-
-  def test_an_old_node_gets_the_beginning
-    old = proxy(@broker) do |words|
-      "ERR REASON of #{words.last.bytesize} bytes exceeds 512" if words[-2] == "REASON" && words.last.bytesize > 512
-    end
-    [IOError.new("no"), Disqo::Bury.new("no"), Disqo::Retry.new(1, reason: "no")].each do |error|
-      reason = fail_once(through: client(old.url)) { descend(50, error) }
-      assert_equal ["no\n", 512], [reason.lines.first[-3..], reason.bytesize]
-    end
   end
 end

@@ -39,10 +39,10 @@ class ResultTest < DisqoTest
 
   def test_refused_results_are_reported
     # The first attempt goes with a fetch. The second one decides what becomes of the result.
-    errors = ["BADID Invalid Job ID format.", "OOM no room", "TRYAGAIN later"].flat_map { |error| [error, error] }
+    errors = ["ERR too large", "OOM no room", "TRYAGAIN later"].flat_map { |error| [error, error] }
     refusing = client(proxy(@broker) { |words| errors.shift if words.include?("RESULT") }.url)
     assert_equal [nil, nil, "c"], results("a", "b", "c", through: refusing)
-    assert_match(/version 0.2.*no room/m, @log.string)
+    assert_match(/too large.*no room/m, @log.string)
   end
 
   def test_dead_and_gone
@@ -58,14 +58,12 @@ class ResultTest < DisqoTest
   def test_errors
     id = @client.add("q", "x")
     assert_equal "BADID", assert_raises(Disqo::Refused) { @client.wait("x") }.code
-    old = proxy(@broker) { |words| "ERR wrong number of arguments for 'waitjob' command" if words.include?("WAITJOB") }
-    assert_match(/version 0.2/, assert_raises(Disqo::Refused) { client(old.url).wait(id) }.message)
     assert_raises(Disqo::Unreachable) { client("127.0.0.1:#{Broker.free_port}").wait(id, timeout: 0.01) }
   end
 
   def test_a_successor_is_kept_too
     @client.add("q", "x", keep: 600)
-    run_jobs(1, through: beside_old_node) { raise Disqo::Postpone, 30 * 86_400 }
+    run_jobs(1, through: refusing_ttl) { raise Disqo::Postpone, 30 * 86_400 }
     successors = @broker.call("JSCAN", "BUSYLOOP", "STATE", "active").last
     assert_equal([600], successors.map { |id| @broker.show(id)["keep"] })
   end

@@ -16,7 +16,7 @@ class RoundTripTest < DisqoTest
     @errors = {} # by command
     @proxy = proxy(@broker) { |words| @errors[words.first] }
     @client = client(@proxy.url)
-    @start = Disqo::Timing.now
+    @start = Timing.now
     EmptyJob.queue_adapter = ActiveJob::QueueAdapters::DisqoAdapter.new(@client)
   end
 
@@ -96,7 +96,7 @@ class RoundTripTest < DisqoTest
 
   private
 
-  def at(seconds, &block) = Disqo::Timing.stub(:now, @start + seconds, &block)
+  def at(seconds, &block) = Timing.stub(:now, @start + seconds, &block)
 
   # Returns the names of the commands in each write of the block.
   def writes_at(seconds, &block)

@@ -29,25 +29,9 @@ class RunningTest < DisqoTest
     progress = Disqo.const_get(:Progress).new(job)
     sent = { 0 => "a", 0.5 => "b", 1 => "c", 9 => "c" }.map do |time, text|
       job.progress(text)
-      Disqo::Timing.stub(:now, time) { [progress.changed?, progress.options.last] }
+      Timing.stub(:now, time) { [progress.changed?, progress.options.last] }
     end
     assert_equal [[true, "a"], [false, "a"], [true, "c"], [false, "c"]], sent
-  end
-
-  def test_an_older_node_renews_without_progress
-    sent = []
-    old = proxy(@broker) do |words|
-      sent << words.drop(2) if words.first == "WORKING"
-      "ERR wrong number of arguments for 'working' command" if words.include?("PROGRESS")
-    end
-    c = client(old.url)
-    c.add("q", "", retry: 600)
-    job = c.get("q")
-    lease = Disqo::Lease.new(c, job).tap(&:stop)
-    sent.clear
-    job.progress("1%")
-    2.times { lease.send(:beat) }
-    assert_equal [[%w[PROGRESS 1%], [], []], false], [sent, job.lost?]
   end
 
   def test_a_cancelled_job_is_no_error
@@ -72,7 +56,7 @@ class RunningTest < DisqoTest
   def test_a_job_fails_while_its_handler_hangs_on
     id = @client.add("q", "", backoff: [600, 600])
     lost = nil
-    run_jobs(1, time_limit: 0.1, ack_on_return: true) do |job|
+    run_jobs(1, time_limit: 0.1) do |job|
       sleep
     rescue Disqo::TimedOut
       lost = wait("the failure is reported") { @broker.show(id)["tries"] == 1 } && job.lost?

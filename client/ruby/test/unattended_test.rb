@@ -96,8 +96,8 @@ class UnattendedTest < DisqoTest
   def test_only_a_later_sigint_ends_the_wait
     hurried = [["TERM", 1], ["INT", 0.01], ["INT", 1]].map do |name, time|
       stop = Disqo.const_get(:Stop).new(nil, nil, stop_time: 1, last_wait: 1)
-      Disqo::Timing.stub(:now, 0) { stop.signal("TERM") }
-      Disqo::Timing.stub(:now, time) { stop.signal(name) }
+      Timing.stub(:now, 0) { stop.signal("TERM") }
+      Timing.stub(:now, time) { stop.signal(name) }
       stop.instance_variable_get(:@hurried_at).finite?
     end
     assert_equal [false, false, true], hurried
@@ -163,7 +163,7 @@ class UnattendedTest < DisqoTest
 
   def with_clock(name, ahead, &block)
     clock = name == :now ? Process::CLOCK_MONOTONIC : Process::CLOCK_REALTIME
-    Disqo::Timing.stub(name, -> { Process.clock_gettime(clock) + ahead }, &block)
+    Timing.stub(name, -> { Process.clock_gettime(clock) + ahead }, &block)
   end
 
   def with_constant(owner, name, value, &block)

@@ -51,7 +51,8 @@ class UrlTest < DisqoTest
     {
       "disqo://:s3cret@a?ssl_ca_certs=#{@ca}" => "disqos://", "disqos://a?ssl_ca_certs=/none" => "PEM file: /none",
       "disqos://a?ssl_ca_certs=#{@key}" => "PEM file", "disqos://a?ssl_ca_certs=#{@ca},b?ssl_ca_certs=x" => "once",
-      "disqo://u:s3cret@" => "no host", "disqo://u:s3cret/x@a" => "percent-encode", "u:s3cret,x@a" => "percent-encode"
+      "disqo://u:s3cret@" => "no host", "disqo://u:s3cret/x@a" => "percent-encode", "u:s3cret,x@a" => "percent-encode",
+      "disqo://:s3cret@a,b?keep_place=true" => 'unknown option "keep_place"', "u:1?s3cret=x@a" => "unknown option:"
     }.each do |url, advice|
       error = assert_raises(ArgumentError, URI::InvalidURIError) { Disqo::Client.new(url) }
       assert_includes error.message, advice

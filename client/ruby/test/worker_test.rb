@@ -123,20 +123,9 @@ class WorkerTest < DisqoTest
     assert_equal ["queued", "queued", "dead", nil], ends
   end
 
-  def test_ack_on_return
-    b = broker
-    c = client(b.url)
-    handlers = { "returns" => :stopping?.to_proc, "raises" => ->(job) { raise "stop" if job.stopping? },
-                 "loses" => ->(job) { job.lose && job.lost? } }
-    ends = handlers.map do |queue, handler|
-      id = c.add(queue, "", maxtries: 1)
-      run_jobs(1, through: c, queues: [queue], ack_on_return: true) do |job|
-        job.worker.stop
-        handler.call(job)
-      end
-      b.show(id)&.fetch("state")
-    end
-    assert_equal [nil, "queued", "active"], ends
+  def test_an_unknown_option_is_an_error
+    error = assert_raises(ArgumentError) { Disqo::Worker.new(client(nil), queues: ["q"], ack_on_return: false) { nil } }
+    assert_includes error.message, "ack_on_return"
   end
 
   def test_a_handler_learns_that_its_job_is_lost

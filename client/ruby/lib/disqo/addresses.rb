@@ -5,12 +5,14 @@ require "redis"
 require "uri"
 require_relative "node"
 require_relative "options"
+require_relative "process_name"
 
 module Disqo
   # Addresses reads a client's URL, and makes a Node for each configured or discovered address.
   class Addresses
     FORM = "write disqo://user:password@host:port, and percent-encode special characters in the login"
-    private_constant :FORM
+    OPTIONS = %w[spread discover ssl_ca_certs].freeze
+    private_constant :FORM, :OPTIONS
 
     # @rbs @configured: Array[Node]
     attr_reader :configured
@@ -20,6 +22,7 @@ module Disqo
       @urls = text.split(",").reject { |address| address.strip.empty? }.map { |address| parse(address) }
       raise ArgumentError, "no address of a node" if @urls.empty?
 
+      check_options(text)
       @options = with_ca_file(with_login(options, @urls.first))
       @process_name = ProcessName.new
       urls = @urls.map { |url| redis_url(url.hostname, url.port || default_port) }
@@ -47,9 +50,21 @@ module Disqo
 
     private
 
+    # The options of each address.
+    # @rbs () -> Array[Hash[String, String]]
+    def queries = @urls.map { |url| Options.given(URI.decode_www_form(url.query.to_s).to_h) }
+
     # Returns the values that the addresses give to an option.
     # @rbs (String) -> Array[String]
-    def values(name) = @urls.filter_map { |url| Options.value(URI.decode_www_form(url.query.to_s).to_h[name]) }.uniq
+    def values(name) = queries.filter_map { |query| query[name] }.uniq
+
+    # A name before an @ may be a part of a password that is not percent-encoded, so the error leaves it out.
+    # @rbs (String) -> void
+    def check_options(text)
+      unknown = (queries.flat_map(&:keys) - OPTIONS).first or return
+      shown = " #{unknown.inspect}" unless text.match?(/\?.*@/m)
+      raise ArgumentError, "an address has an unknown option#{shown}: it takes #{OPTIONS.join(', ')}"
+    end
 
     # @rbs (String) -> Array[String]
     def flags(name)

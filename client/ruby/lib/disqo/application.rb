@@ -44,4 +44,5 @@ module Disqo
       end
     end
   end
+  private_constant :Application
 end

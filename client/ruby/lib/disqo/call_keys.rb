@@ -39,4 +39,5 @@ module Disqo
       end
     end
   end
+  private_constant :CallKeys
 end

@@ -22,7 +22,7 @@ module Disqo
     HELD = %w[WITHCRASHES HELD].freeze
     ID = %r{\AD-\h{8}-[A-Za-z0-9+/]{24}-\h{4}\z}
     LOOKUPS_MAX = 10 # how often cancel_key looks for a job that is replaced before it can be cancelled
-    private_constant :WAIT_LIMIT, :DEFAULT_URL, :GETJOB, :HELD, :LOOKUPS_MAX, :ID
+    private_constant :ANSWER_LIMIT, :WAIT_LIMIT, :DEFAULT_URL, :GETJOB, :HELD, :LOOKUPS_MAX, :ID
 
     attr_reader :logger
 
@@ -40,7 +40,7 @@ module Disqo
       raise ArgumentError, "spread is true or false, not #{spread.inspect}" unless [true, false, nil].include?(spread)
 
       @url = Options.value(url) || Options.url || DEFAULT_URL
-      @nodes = Nodes.new(@url, Options.given(redis), discover: discover, spread: spread, logger: logger)
+      @nodes = Nodes.new(@url, Options.given(redis), logger, discover: discover, spread: spread)
       @settings = Settings.new(self)
       @router = Router.new(@nodes, @settings, logger)
       @logger = logger
@@ -89,19 +89,12 @@ module Disqo
 
     # Adds different jobs in one round trip. Each is an array of queue, body and options. Returns for each job its id,
     # or the Error that add would raise.
+    # @api private
     def add_each(jobs, timeout: 5, repeat: false)
       raise ArgumentError, "the timeout must be positive" unless timeout.positive?
 
       commands = jobs.map { |queue, body, options| addjob(queue, body, timeout, Options.given(options.to_h)) }
-      results = @router.run(commands, timeout + ANSWER_LIMIT, repeat: repeat, within: timeout)
-      results.zip(jobs).map do |result, (queue, body, options)|
-        next result unless result.is_a?(Refused) && result.old_node?
-        next too_old("replace", result) if result.message.include?("'REPLACE'")
-        next result unless options.to_h[:followup]
-
-        warn_of_old_node
-        add_each([[queue, body, options.except(:followup)]], timeout: timeout, repeat: repeat).first
-      end
+      @router.run(commands, timeout + ANSWER_LIMIT, repeat: repeat, within: timeout)
     end
 
     # Waits until the job with this id has ended, and returns its Outcome. It changes to another node if one is lost,
@@ -158,15 +151,18 @@ module Disqo
     def call(*words) = value(@router.run([words], ANSWER_LIMIT, within: ANSWER_LIMIT).first)
 
     # Returns what QSET has set for a queue, by the names of QGET. It may be five seconds old.
+    # @api private
     def settings(queue) = @settings.of(queue.to_s)
 
     # Like settings, for the options of a new job. It may be a minute old, and the next add refreshes it.
+    # @api private
     # @rbs (String | Symbol) -> Hash[String, untyped]
-    def settings_for_add(queue) = @settings.for_add(queue.to_s) # :nodoc:
+    def settings_for_add(queue) = @settings.for_add(queue.to_s)
 
     # Waits for a job of one of the queues, the first ones first. Returns nil if there is none within the timeout.
     #
     # A held job returns to its queue when its connection ends. So nothing else uses that connection until release.
+    # @api private
     def get(*queues, timeout: 2, held: false)
       job = nil
       words = [*GETJOB, "TIMEOUT", (timeout * 1000).ceil]
@@ -182,8 +178,9 @@ module Disqo
     # attempt. Returns the jobs whose reports the node has accepted, and the new jobs. It raises no Error.
     #
     # A held job must come alone, with a count of 0 or 1. The new job is then held too, and takes over its connection.
+    # @api private
     # @rbs (Array[[Job, String?]], Array[String], Integer, round_robin: bool) -> [Array[Job], Array[Job]]
-    def exchange(finished, queues, count, round_robin:) # :nodoc:
+    def exchange(finished, queues, count, round_robin:)
       node = @nodes.first_candidate
       return [[], []] unless node && finished.all? { |job, _| job.node.equal?(node) }
 
@@ -202,15 +199,17 @@ module Disqo
     end
 
     # Call it once at the end of a held job.
+    # @api private
     def release(job)
       job.held = false
       job.node.release(job.connection)
     end
 
-    # Runs ACKJOB, NACK, BURY or WORKING for a job, at the node that delivered it. If that is gone or has lost the job,
-    # others are asked. With token: false, the command counts even if another worker has the job by now.
+    # Runs ACKJOB, NACK, BURY or WORKING for a job, at the node that delivered it. If that is gone, others are
+    # asked. With token: false, the command counts even if another worker has the job by now.
     #
     # WORKING also keeps the connection of a held job from being idle.
+    # @api private
     def tell(job, command, *options, token: true)
       reply = @router.tell(job.node, [command, token ? job.delivery : job.id, *options], ANSWER_LIMIT)
       job.connection.keep_alive if job.held && command == "WORKING" && @nodes.ready?(job.node)
@@ -227,19 +226,12 @@ module Disqo
       job.is_a?(String) ? viewer.current(job) : viewer.nearest_copy(job)
     end
 
-    # Logs what an old node costs, once.
-    def warn_of_old_node
-      return if @warned_of_old_node
-
-      @warned_of_old_node = true
-      logger.warn("disqo: a node is of version 0.3 or older. Until it is upgraded, a retry is a new job, quotas can " \
-                  "refuse it, and a job that has failed for good counts as done")
-    end
-
     # Whether the client was made with this address.
+    # @api private
     def url?(url) = url == @url
 
     # Whether the client spreads over the nodes.
+    # @api private
     # @rbs () -> bool
     def spread? = @nodes.spread?
 
@@ -261,13 +253,9 @@ module Disqo
       reply = @router.run([words], ANSWER_LIMIT, repeat: false, within: ANSWER_LIMIT).first
       again = @router.run([words], ANSWER_LIMIT).first if reply.is_a?(Unanswered)
       return true if again.is_a?(Integer) && again.positive?
-      raise too_old("cancelling", reply) if reply.is_a?(Refused) && reply.old_node?
 
       value(reply).positive?
     end
-
-    # @rbs (String, Refused) -> Refused
-    def too_old(what, error) = Refused.new("ERR #{what} needs version 0.6: upgrade all nodes (#{error.message})")
 
     # Returns each ACKJOB after the jobs that it reports. A result needs a command of its own.
     # @rbs (Array[[Job, String?]]) -> Array[[Array[Job], Array[String]]]
@@ -321,10 +309,7 @@ module Disqo
         ms = ((over - Timing.now).clamp(0.001, WAIT_LIMIT) * 1000).ceil # 0 would be no limit
         ["WAITJOB", id, ms, "WITHRESULT"]
       end
-      return reply unless reply.is_a?(Refused) && reply.permanent?
-      raise reply unless reply.message.include?("wrong number of arguments")
-
-      raise Refused, "ERR a node of version 0.2 has no results: upgrade it"
+      reply.is_a?(Refused) && reply.permanent? ? raise(reply) : reply
     end
 
     def add_option(words, name, value)

@@ -9,6 +9,8 @@ require_relative "version"
 module Disqo
   # Command is the program disqo-worker. It does the jobs of Active Job. The application loads the rest of this gem,
   # because the adapter needs Active Job first.
+  #
+  # @api private
   class Command
     def initialize(arguments)
       @path = "."

@@ -19,25 +19,22 @@ module Disqo
     BROKEN = [Redis::BaseError, SystemCallError, IOError, SocketError, OpenSSL::SSL::SSLError,
               *(RedisClient::Error if defined?(RedisClient::Error))].freeze
 
-    ASK_AGAIN = 60 # seconds for which GETJOB leaves out an option that was refused
     LOGIN_ERRORS = %w[ERR WRONGPASS NOAUTH NOPERM DENIED].freeze
     IDLE = 5 # seconds without use after which a load balancer may have dropped a connection silently
     STALE = 30 # seconds without use after which a connection is not worth a PING
     PING_LIMIT = 0.5 # seconds after which a connection that does not answer is replaced
     CAPA = %w[CLIENT CAPA leaving].freeze # a node that stops then says which commands it has not executed
-    private_constant :ASK_AGAIN, :LOGIN_ERRORS, :IDLE, :STALE, :PING_LIMIT, :CAPA
+    private_constant :LOGIN_ERRORS, :IDLE, :STALE, :PING_LIMIT, :CAPA
 
     # The process that has made the connection.
     attr_reader :pid
 
-    attr_reader :node, :limit, :runs # how often run was called
+    attr_reader :node, :limit
 
     # The limit is how many seconds a reply may take.
     def initialize(node, limit)
       @node = node
       @limit = limit
-      @runs = 0
-      @unknown = {} # options of GETJOB that the node has refused, and when they are tried again
       @named = false
       @closed = false
       @farewell = nil # the LEAVING with which the node has ended this connection
@@ -51,10 +48,9 @@ module Disqo
     # Sends the commands at once, and returns their replies. An error that the broker answered is a Refused among them.
     # With within, a reply may take only so many seconds.
     def run(commands, within: nil)
-      @runs += 1
       node.process_name.assign if !@named && commands.last.first == "GETJOB"
       name if !@named && node.process_name.text
-      within ? hurried(within) { dispatch(commands) } : dispatch(commands)
+      within ? hurried(within) { exchange(commands) } : exchange(commands)
     rescue *BROKEN => e
       close
       raise Unanswered, "#{node.address} did not reply, so the command may have been executed: #{e.message}"
@@ -74,7 +70,7 @@ module Disqo
 
     # Whether the connection has been idle for so long that a gateway may have forgotten it.
     # @rbs () -> bool
-    def stale? = idle_time > STALE # :nodoc:
+    def stale? = idle_time > STALE
 
     # Keeps a load balancer from closing a connection that holds a job. Several threads may call it.
     # @rbs () -> void
@@ -97,8 +93,8 @@ module Disqo
     # @rbs () -> Float
     def idle_time = [Timing.now - @used, Timing.wall - @used_by_wall].max
 
-    # A node that turns a connection away answers with an error, and closes it. Other errors, such as NOPERM or that of
-    # an older broker, say nothing about the commands that follow.
+    # A node that turns a connection away answers with an error, and closes it. Other errors, such as NOPERM, say
+    # nothing about the commands that follow.
     def greet
       identify if node.id
       reply = exchange([CAPA]).first
@@ -131,54 +127,6 @@ module Disqo
       reply = exchange([%w[CLIENT GETNAME]]).first
       reply ||= exchange([["CLIENT", "SETNAME", node.process_name.text]]).first
       @named = !reply.is_a?(Refused) || reply.permanent?
-    end
-
-    # @rbs (Array[Array[untyped]]) -> Array[untyped]
-    def dispatch(commands)
-      words = commands.last
-      return get(commands) if words[0] == "GETJOB" && words[1] == "WITHTRIES"
-
-      words[0] == "SHOW" && words[-1] == "LOCAL" ? show(words) : exchange(commands)
-    end
-
-    # Disqo 0.4 does not know LOCAL, and covers one node without it.
-    # @rbs (Array[untyped]) -> Array[untyped]
-    def show(words)
-      reply = exchange([words]).first
-      reply.is_a?(Refused) && reply.code == "ERR" ? exchange([words[..-2]]) : [reply]
-    end
-
-    # Disqo 0.2 does not know WITHTRIES, 0.3 WITHKICKS, and 0.4 WITHCRASHES and LOCAL. The old node may be the leader
-    # behind this one, so its upgrade need not end the connection.
-    #
-    # Reports may come before the GETJOBs. They are sent only once.
-    def get(commands)
-      @unknown.delete_if { |_, time| time < Timing.now }
-      reports = commands.take_while { |words| words.first != "GETJOB" }
-      fetches = commands.drop(reports.size)
-      replies = exchange(reports + fetches.map { |words| without_unknown(words) })
-      while (option = newly_unknown(replies))
-        @unknown[option] = Timing.now + ASK_AGAIN
-        replies[reports.size..] = exchange(fetches.map { |words| without_unknown(words) })
-      end
-      replies
-    end
-
-    # Returns the option because of which no GETJOB has brought a job, unless that was left out already.
-    # @rbs (Array[untyped]) -> String?
-    def newly_unknown(replies)
-      return if !replies.last.is_a?(Refused) || replies.any?(Array)
-
-      option = replies.last.message[/syntax error: '(WITHTRIES|WITHKICKS|WITHCRASHES|LOCAL)'/, 1]
-      option unless @unknown.key?(option)
-    end
-
-    # @rbs (Array[untyped]) -> Array[untyped]
-    def without_unknown(words)
-      return words if @unknown.empty?
-
-      options = words.take_while { |word| word != "FROM" }
-      (options - @unknown.keys) + words.drop(options.size)
     end
 
     # @rbs [T] (Numeric) { () -> T } -> T
@@ -216,4 +164,5 @@ module Disqo
     # @rbs (untyped) -> bool
     def leaving?(reply) = reply.is_a?(StandardError) && Refused.new(reply.message).leaving?
   end
+  private_constant :Connection
 end

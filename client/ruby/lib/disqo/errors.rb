@@ -4,6 +4,7 @@ module Disqo
   # The base of the errors that come from the broker or the way to it.
   class Error < StandardError
     # Whether a node lacks disk space. If it has refused all commands, the error is an Unreachable with its address.
+    # @api private
     # @rbs () -> bool
     def disk_full? = message.match?(/\A(\S+: )?MISCONF /)
   end
@@ -24,30 +25,32 @@ module Disqo
     def code = message[/\A\S+/]
 
     # Whether another node, or this one later, may take the command.
+    # @api private
     def elsewhere? = %w[LEAVING LOADING MISCONF].include?(code) || crowded?
 
     # Whether the node stops, leaves its cluster or is sick. It has not executed the command.
+    # @api private
     # @rbs () -> bool
     def leaving? = code == "LEAVING"
 
     # Whether the node works, but has no room for the command now.
+    # @api private
     def busy? = %w[OOM TRYAGAIN].include?(code) || (code == "NOREPL" && message.include?("out of memory"))
 
     # Whether the command may have been executed despite the error. Repeat ADDJOB only with a key then.
     def uncertain? = %w[NOREPL INCOMPLETE].include?(code) || message.start_with?("ERR the leader has failed")
 
     # Whether the command was not executed, and this node may take it in a moment.
+    # @api private
     def again? = %w[TRYAGAIN UNBLOCKED].include?(code)
 
     # Whether a failover or an outage has caused the error.
+    # @api private
     def outage? = again? || uncertain? || elsewhere?
 
     # Whether the command or the user's rights are wrong, so that repeating it does not help.
-    def permanent? = !outage? && !%w[OOM PAUSED MAXLEN OLDNODE].include?(code)
-
-    # Whether the command has an option that this node, or another one of its cluster, is too old for. An old node may
-    # take the option for an id.
-    def old_node? = %w[OLDNODE BADID].include?(code) || message.start_with?("ERR syntax error")
+    # @api private
+    def permanent? = !outage? && !%w[OOM PAUSED MAXLEN].include?(code)
 
     private
 
@@ -80,22 +83,24 @@ module Disqo
   end
 
   # The broker has no room for the next step of a job.
-  class NoRoom < Postpone; end # :nodoc:
+  class NoRoom < Postpone; end
+  private_constant :NoRoom
 
   # A handler raises Retry to fail its job, and get it again after so many seconds.
   class Retry < StandardError
-    PAUSE = 5 # seconds that a job waits at least, if the broker has no room for its retry
+    attr_reader :seconds, :body, :ttl
 
-    attr_reader :seconds, :body, :ttl, :priority, :successor
+    # @api private
+    attr_reader :priority, :successor
 
     # body:: replaces the job's body
     # free:: the job only waits, which is no failure
     # yield_place:: the job goes behind those that wait, and blocks no ORDERED group meanwhile
     # ttl:: the job lives for at least so many seconds from now
-    # priority:: the job's new priority; the user needs +promote
     #
-    # If the broker cannot change the job in this way, a new job replaces it. The block adds that job; by default it
-    # has the options of the old one.
+    # If the broker cannot change the job in this way, a new job with the options of the old one replaces it.
+    #
+    # The rest is private to the adapter: priority is the job's new priority, and the block adds the new job.
     def initialize(seconds, body: nil, reason: nil, free: false, yield_place: false, ttl: nil, priority: nil,
                    &successor)
       raise ArgumentError, "no number of seconds: #{seconds.inspect}" unless seconds.is_a?(Numeric) && seconds.finite?

@@ -8,7 +8,7 @@ require_relative "timing"
 module Disqo
   # FollowUps adds the jobs that continue one delivery of a job. It repeats ADDJOB through a failover or an outage, with
   # keys that make this safe. An entry is an array of queue, body and options.
-  class FollowUps # :nodoc:
+  class FollowUps
     REPLACEMENT = "replacement" # the step of a job that takes the place of the running one
     KEY_TIME = 3600   # seconds for which a key outlasts its job
     LONGEST_PAUSE = 5 # seconds between two attempts
@@ -90,4 +90,5 @@ module Disqo
       options.fetch(:followup, false)
     end
   end
+  private_constant :FollowUps
 end

@@ -3,7 +3,7 @@
 require "active_job"
 require_relative "message_group"
 
-module Disqo
+module Disqo # :nodoc:
   # JobKey gives the jobs of Active Job a unique key. The first of these counts:
   #
   #   ReindexJob.set(disqo_key: product, replace: true, max_delay: 60).perform_later(product)
@@ -49,8 +49,9 @@ module Disqo
 
     # Returns the options of Client#add for the job's key, or nil if it has none. A job that has run is a retry. With
     # the key, that would be dropped as a duplicate of the running job, or displace a newer one.
+    # @api private
     # @rbs () -> Hash[Symbol, untyped]?
-    def disqo_key_options # :nodoc:
+    def disqo_key_options
       return if executions.to_i.positive?
 
       given = @disqo_key_given || NONE
@@ -77,6 +78,7 @@ module Disqo
       declared.is_a?(Proc) ? instance_exec(&declared) : declared
     end
   end
-end
+  private_constant :JobKey
 
-ActiveSupport.on_load(:active_job) { prepend Disqo::JobKey }
+  ActiveSupport.on_load(:active_job) { prepend JobKey }
+end

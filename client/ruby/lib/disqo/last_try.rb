@@ -3,7 +3,7 @@
 require "English"
 require "active_support"
 
-module Disqo
+module Disqo # :nodoc:
   # LastTry lets Active Job give up when MAXTRIES ends a job, so that the block of retry_on and after_discard run.
   #
   # Only the handler that retry_on has made knows that block. So it is called again, and finds its attempts used up.
@@ -49,6 +49,7 @@ module Disqo
       @disqo_exhausted ? throw(:disqo_unlimited) : super
     end
   end
-end
+  private_constant :LastTry
 
-ActiveSupport.on_load(:active_job) { prepend Disqo::LastTry }
+  ActiveSupport.on_load(:active_job) { prepend LastTry }
+end

@@ -19,10 +19,10 @@ module Disqo
     # When another worker may get the job, by the clock of Timing.
     attr_reader :ends
 
-    attr_reader :job # :nodoc:
+    attr_reader :job
 
-    # With a LeaseWatch, the lease gets its thread only if it lasts until the first WORKING.
-    def initialize(client, job, watch = nil)
+    # The lease gets its thread from the LeaseWatch, and only if it lasts until the first WORKING.
+    def initialize(client, job, watch)
       @client = client
       @job = job
       @begun = Timing.now
@@ -33,9 +33,7 @@ module Disqo
       @stopped = false
       @watch = watch
       @thread = nil
-      return unless job.retries? # a job that is delivered at most once has no lease
-
-      watch ? watch.add(self) : start
+      watch.add(self) if job.retries? # a job that is delivered at most once has no lease
     end
 
     # When the first WORKING is due, by the clock of Timing.
@@ -43,11 +41,11 @@ module Disqo
     def first_due = @begun + FIRST_BEAT
 
     # @rbs () -> void
-    def start = @thread = Thread.new { keep } # :nodoc:
+    def start = @thread = Thread.new { keep }
 
     # Ends the messages, and waits for the last one: a WORKING after the end of the job would do harm.
     def stop
-      @watch&.delete(self)
+      @watch.delete(self)
       return unless @thread
 
       @mutex.synchronize do
@@ -83,36 +81,15 @@ module Disqo
     # Sends WORKING. Returns the time until the next one, or nil if there is none.
     def beat
       asked = Timing.now
-      seconds = renew
+      seconds = @client.tell(@job, "WORKING", *progress.options)
       return lose if seconds.zero?
 
       last_until(asked + seconds)
       [seconds / 3.0, LONGEST_BEAT].min
     rescue Refused => e
-      refused(e)
+      e.code == "NOJOB" ? lose : failed
     rescue Error
       failed
-    end
-
-    # Returns the reply to WORKING. A node of version 0.5 refuses PROGRESS.
-    # @rbs () -> Integer
-    def renew
-      options = progress.options
-      @client.tell(@job, "WORKING", *options)
-    rescue Refused => e
-      raise unless options.any? && e.code == "ERR" && e.permanent?
-
-      progress.refused
-      retry
-    end
-
-    def refused(error)
-      return lose if error.code == "NOJOB"
-      return failed unless error.code == "TOOLATE"
-
-      # Disqo 0.2 renews no lease after half of the TTL. The node may be upgraded before the lease is over.
-      last_until(@begun + (@client.show(@job)&.fetch("retry") || USUAL_RETRY)) unless @known
-      SHORTEST_RETRY
     end
 
     # If no node has told the RETRY yet, the handler must reckon with the shortest one.
@@ -133,4 +110,5 @@ module Disqo
       nil
     end
   end
+  private_constant :Lease
 end

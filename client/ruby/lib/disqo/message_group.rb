@@ -2,7 +2,7 @@
 
 require "active_job"
 
-module Disqo
+module Disqo # :nodoc:
   # MessageGroup gives the jobs of Active Job a group. The first of these counts:
   #
   #   SyncJob.set(message_group_id: account.id).perform_later(account)
@@ -74,6 +74,7 @@ module Disqo
       disqo_declared_group.is_a?(Proc) ? instance_exec(&disqo_declared_group) : disqo_declared_group
     end
   end
-end
+  private_constant :MessageGroup
 
-ActiveSupport.on_load(:active_job) { prepend Disqo::MessageGroup }
+  ActiveSupport.on_load(:active_job) { prepend MessageGroup }
+end

@@ -1,7 +1,6 @@
 # frozen_string_literal: true
 
 require_relative "connection"
-require_relative "process_name"
 
 module Disqo
   # Node is one node of the cluster, with its idle connections. It is safe for concurrent use.
@@ -12,7 +11,7 @@ module Disqo
     attr_reader :id
 
     # The options are those of Redis.new. The nodes of a client share their process_name.
-    def initialize(url, options, process_name = ProcessName.new, id: nil)
+    def initialize(url, options, process_name, id: nil)
       @id = id
       @url = url
       @options = options
@@ -86,4 +85,5 @@ module Disqo
       Connection.new(self, limit)
     end
   end
+  private_constant :Node
 end

@@ -1,6 +1,5 @@
 # frozen_string_literal: true
 
-require "logger"
 require_relative "addresses"
 require_relative "errand"
 require_relative "node"
@@ -29,7 +28,7 @@ module Disqo
     State = Struct.new(:node, :failures, :not_before, :list_at, :in_doubt, :probe)
 
     # Takes what Client.new takes.
-    def initialize(urls, options, discover: true, spread: false, logger: Logger.new($stderr))
+    def initialize(urls, options, logger, discover:, spread:)
       @addresses = Addresses.new(urls, options, DEFAULT_PORT)
       @discover = discover && @addresses.discover?
       @ranks = (Ranks.new if @addresses.spread? || spread)
@@ -115,8 +114,6 @@ module Disqo
 
       [Errand.new(HELLO, ->(reply) { refresh(node) { reply } })]
     end
-
-    def size = @mutex.synchronize { @states.size }
 
     def close = @mutex.synchronize { @states.each { |s| s.node.close } }
 
@@ -259,4 +256,5 @@ module Disqo
 
     def same?(one, other) = one.id == other.id && one.url == other.url
   end
+  private_constant :Nodes
 end

@@ -2,7 +2,7 @@
 
 module Disqo
   # Options applies the rule that an empty setting is one that is not set, as with a blank variable of the environment.
-  module Options # :nodoc:
+  module Options
     module_function
 
     # @rbs (untyped) -> untyped
@@ -19,4 +19,5 @@ module Disqo
     # @rbs () -> String?
     def url = value(ENV.fetch("DISQO_URL", nil)&.strip)
   end
+  private_constant :Options
 end

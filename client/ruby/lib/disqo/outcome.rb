@@ -8,6 +8,7 @@ module Disqo
     attr_reader :status, :result, :reason
 
     # Takes the elements of the reply to WAITJOB WITHRESULT.
+    # @api private
     def initialize(status, text)
       @status = status.to_sym
       text = text&.dup&.force_encoding(Encoding::UTF_8) # like a body, whatever the locale of this process is

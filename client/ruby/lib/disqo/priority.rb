@@ -27,4 +27,5 @@ module Disqo
     end
     private_class_method :urgency
   end
+  private_constant :Priority
 end

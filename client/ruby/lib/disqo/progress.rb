@@ -5,9 +5,8 @@ require_relative "timing"
 module Disqo
   # Progress decides which text of a handler the renewals of its lease carry. Only the lease's thread uses it.
   class Progress
-    MAX = 512      # bytes that the broker takes
-    INTERVAL = 1   # seconds between two changes
-    ASK_AGAIN = 60 # seconds for which renewals carry no text after a node has refused one
+    MAX = 512    # bytes that the broker takes
+    INTERVAL = 1 # seconds between two changes
 
     # Returns the text as at most MAX bytes of valid UTF-8. Bytes without an encoding are taken as UTF-8.
     # @rbs (untyped) -> String
@@ -37,13 +36,6 @@ module Disqo
         @next_change = Timing.now + INTERVAL
       end
       @text ? ["PROGRESS", @text] : []
-    end
-
-    # Notes that a node is too old for PROGRESS.
-    # @rbs () -> void
-    def refused
-      @text = nil
-      @next_change = Timing.now + ASK_AGAIN
     end
   end
   private_constant :Progress

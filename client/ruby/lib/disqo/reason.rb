@@ -6,7 +6,7 @@ module Disqo
   # Reason says why a job has failed: the error on one line, by which the broker groups jobs, and then its backtrace.
   module Reason
     MAX = 8192            # bytes
-    FIRST_LINE_MAX = 512  # bytes; all that a node of version 0.3 takes
+    FIRST_LINE_MAX = 512  # bytes; as much as WAITJOB returns
     MESSAGE_MAX = MAX / 2 # bytes of a message that is too long for the first line; the rest is for the frames
     CAUSES_MAX = 4
     WRAPPER_FRAMES = 15   # of an error that has a cause, so that there is room for the cause
@@ -20,17 +20,6 @@ module Disqo
       end
 
       def first_line(error) = cut(summary(error).gsub(/\r\n?|\n/, " "), FIRST_LINE_MAX)
-
-      # Returns the options of a command with as much of their reason as every node takes, if the error has refused its
-      # size. Version 0.3 refuses a long reason, and so does a node whose max-job-size is smaller.
-      def shortened(options, error)
-        at = options.index { |word| %w[REASON FAILED].include?(word) } or return
-        reason = options[at + 1].to_s
-        size = reason.bytesize
-        return unless size > FIRST_LINE_MAX && error.message.include?(" of #{size} bytes exceeds ")
-
-        [*options[..at], cut(reason, FIRST_LINE_MAX), *options[(at + 2)..]]
-      end
 
       private
 

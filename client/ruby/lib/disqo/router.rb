@@ -79,17 +79,16 @@ module Disqo
       @nodes.each_candidate { |node| yield ask(node, [words], limit).first, node unless node.equal?(asked) }
     end
 
-    # Sends a command about a job, first to the node that has delivered it. An old node that lacks the job answers NOJOB
-    # or 0 without asking the holders, so those replies count only if no other node knows better.
+    # Sends a command about a job, first to the node that has delivered it.
     # @rbs (Node, Array[untyped], Numeric) -> untyped
     def tell(origin, words, limit)
-      replies = []
-      each_reply(origin, words, limit) do |reply, node|
-        return reply if final?(reply, node.equal?(origin) || %w[ACKJOB WORKING].include?(words.first))
+      errors = []
+      each_reply(origin, words, limit) do |reply|
+        return reply if final?(reply)
 
-        replies << reply
+        errors << reply
       end
-      replies.grep(Refused).first || replies.grep(Integer).first || replies.first || silence
+      errors.grep(Refused).first || errors.first || silence
     end
 
     private
@@ -128,14 +127,8 @@ module Disqo
     # @rbs () -> Unreachable
     def silence = Unreachable.new("no node answers: #{@nodes.ranked.map(&:address).join(', ')}")
 
-    # @rbs (untyped, bool) -> bool
-    def final?(reply, zero_counts)
-      case reply
-      when Refused then !%w[NOJOB OOM].include?(reply.code)
-      when Error then false
-      else zero_counts || reply != 0
-      end
-    end
+    # @rbs (untyped) -> bool
+    def final?(reply) = reply.is_a?(Refused) ? reply.code != "OOM" : !reply.is_a?(Error)
 
     # Each node gets the pending commands that no earlier one has taken. Returns those that are worth another round.
     # @rbs (Array[Array[untyped]], Array[Integer], Array[untyped], Numeric, bool) -> Array[Integer]

@@ -4,7 +4,7 @@ require "json"
 require_relative "errors"
 require_relative "follow_ups"
 require_relative "message_group"
-require_relative "retry_rules"
+require_relative "timing"
 
 module Disqo
   # Run is one delivery of a job of Active Job, and decides how it ends.
@@ -19,11 +19,6 @@ module Disqo
     # further tries the job is dead ("maxtries"). Those are lost deliveries, because each retry writes a new body.
     # "keyed" says that the job was added with a key of its own.
     NOTES = "disqo"
-
-    REQUEUE_PAUSE = Retry::PAUSE
-
-    # Whether version 0.3 retries the jobs of such a queue by NACK, and therefore gives them no MAXTRIES.
-    def self.in_place?(settings) = RetryRules.strict?(settings)
 
     attr_reader :job, :follow_ups, :error # what the job has raised, if anything
 
@@ -78,36 +73,35 @@ module Disqo
 
     # Lets the delivery stand in for a retry with this body, if it can. Returns whether it does. The block adds the
     # retry as a new job: see Retry.
-    def keep_place(body, delay, ttl: nil, priority: nil, rules: RetryRules.new, &successor)
+    def retry_in_place(body, delay, ttl: nil, priority: nil, &successor)
       data = JSON.parse(body)
       return false unless stands_in?(data)
 
       priority = nil if ordered? || data["priority"] == stored["priority"] || replaced?
-      @retry = [rules, data, delay, { ttl: ttl, priority: priority }, successor]
+      @retry = [data, delay, { ttl: ttl, priority: priority }, successor]
       true
     end
 
-    # Lets the job die if MAXTRIES allows no retry after its error. Returns whether this call has decided so. The block
-    # returns the data and the TTL of the retry, which the dead job keeps for KICK.
-    def give_up(rules)
-      return false if @death || !@error || job.cut_off? || !rules.count?(job)
+    # Lets the job die if MAXTRIES allows no retry after its error. Returns that limit if this call has decided so. The
+    # block returns the data and the TTL of the retry, which the dead job keeps for KICK.
+    def give_up
+      return if @death || !@error || job.cut_off?
 
       shown = job.maxtries
       limit = shown || likely_maxtries
-      return false unless limit.between?(1, job.tries + 1)
+      return unless limit.between?(1, job.tries + 1)
 
       data, ttl = yield
-      return false unless stands_in?(data)
+      return unless stands_in?(data)
 
-      rules.warn_of_limit(job, limit)
-      @death = shown ? retry_ending(rules, data, 0, { ttl: ttl }, nil) : Bury.new(reason)
-      true
+      @death = shown ? retry_ending(data, 0, { ttl: ttl }, nil) : Bury.new(reason)
+      limit
     end
 
     # If the broker cannot take a retry now, that is no fault of the job. Then the delivery is postponed.
     def added(delay, error)
       temporary = error.is_a?(Refused) ? !error.permanent? : !error.nil?
-      @ending = (NoRoom.new([delay, REQUEUE_PAUSE].max) if temporary)
+      @ending = (NoRoom.new([delay, Timing::NO_ROOM_PAUSE].max) if temporary)
     end
 
     # Lets the delivery end without a retry if the job was deleted or replaced, or another worker has it. Returns
@@ -153,34 +147,36 @@ module Disqo
 
     def moves?(data) = data["queue_name"] != job.queue || data[MessageGroup::KEY] != stored[MessageGroup::KEY]
 
+    # Whether version 0.3 has retried the jobs of this queue by NACK, and therefore given them no MAXTRIES.
+    def old_version_nacks? = ordered? || job.settings.key?("breaker")
+
     # Version 0.3 has limited lost deliveries with the broker's MAXTRIES, which would now cut the attempts short.
-    def limited_by_old_version? = !stored.key?(NOTES) && !Run.in_place?(job.settings)
+    def limited_by_old_version? = !stored.key?(NOTES) && !old_version_nacks?
 
     # KICK starts the attempts again. The NACKs of version 0.3 left the body as it was, so they count as executions;
     # without exception_executions, retry_on compares its attempts with those.
     def with_attempts(data)
       if kicked?
         data.merge(data.slice("executions", "resumptions").transform_values { 0 }, "exception_executions" => {})
-      elsif !data.key?(NOTES) && job.tries.positive? && Run.in_place?(job.settings)
+      elsif !data.key?(NOTES) && job.tries.positive? && old_version_nacks?
         data.merge("executions" => data["executions"].to_i + job.tries, "exception_executions" => nil)
       else
         data
       end
     end
 
-    def retry_ending(rules, data, delay, options, successor)
-      free = @error.nil? || !rules.count?(job)
+    def retry_ending(data, delay, options, successor)
+      free = @error.nil?
       counts = { "tries" => job.tries + (free ? 0 : 1), "kicks" => [job.kicks, notes["kicks"].to_i].max }
       body = JSON.generate(data.merge(NOTES => data[NOTES].to_h.merge(notes.slice("keyed"), counts)))
-      Retry.new(delay, body: body, reason: reason, free: free, yield_place: yields?(rules, delay), **options,
-                &successor)
+      Retry.new(delay, body: body, reason: reason, free: free, yield_place: yields?(delay), **options, &successor)
     end
 
     # Nothing bounds a retry_job without an error, and it may wait for a job behind it.
-    def yields?(rules, delay)
+    def yields?(delay)
       return delay.zero? && !ordered? if @error || @interrupted
 
-      !ordered? || !rules.keep_place?(job)
+      true
     end
 
     def reason
@@ -189,4 +185,5 @@ module Disqo
       @error.class.to_s # its message is broken
     end
   end
+  private_constant :Run
 end

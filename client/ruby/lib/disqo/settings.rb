@@ -24,8 +24,7 @@ module Disqo
       @mutex = Mutex.new
     end
 
-    # If QGET fails, the settings are the last known ones, or none: a job must not be refused because the broker is
-    # older.
+    # If QGET fails, the settings are the last known ones, or none: a job must not be refused because of that.
     def of(queue)
       known = entry(queue)
       return known.settings if Timing.now < known.fresh_until
@@ -83,4 +82,5 @@ module Disqo
       settings
     end
   end
+  private_constant :Settings
 end

@@ -37,8 +37,7 @@ module Disqo
       text = result or return acknowledge
       offer("ACKJOB", "RESULT", text, token: false)
     rescue Error => e
-      old = e.is_a?(Refused) && e.code == "BADID" # it takes the word RESULT for an id
-      drop_result(old ? "a node of version 0.2 takes no results" : e.message)
+      drop_result(e.message)
       acknowledge
     end
 
@@ -53,15 +52,10 @@ module Disqo
       tell("NACK", *(["DELAY", delay] unless own_backoff), "REASON", reason)
     end
 
-    # Ends a job as failed. If no node takes that, it is acknowledged all the same, so that it does not run again.
-    def fail_for_good(reason)
-      offer("ACKJOB", "FAILED", reason)
-    rescue Error
-      tell("ACKJOB")
-    end
+    def fail_for_good(reason) = tell("ACKJOB", "FAILED", reason)
 
     # Gives a job back with a delay of the caller's choice, and changes it as a Retry says.
-    def retry_in(seconds, reason, how = Retry.new(seconds))
+    def retry_in(seconds, reason, how)
       return if @job.taken?
 
       delay = seconds.ceil.clamp(0, Timing::TTL_MAX - Timing::USUAL_TTL)
@@ -73,7 +67,7 @@ module Disqo
 
       offer("NACK", *options)
     rescue Refused => e
-      e.old_node? || e.permanent? ? retry_as_new_job(how, delay, reason) : repeat_unchanged(delay, e)
+      e.permanent? ? retry_as_new_job(how, delay, reason) : repeat_unchanged(delay, e)
     rescue Error => e
       repeat_unchanged(delay, e)
     end
@@ -83,7 +77,7 @@ module Disqo
 
     # Like give_back, with a delay in whole seconds.
     # @rbs (Integer) -> void
-    def give_back_for(seconds) = tell("NACK", "DELAY", seconds, "FREE") # :nodoc:
+    def give_back_for(seconds) = tell("NACK", "DELAY", seconds, "FREE")
 
     # Returns the job after a delay. A job that would expire meanwhile gets a new TTL, unless its producer chose a short
     # TTL as a deadline. With group, the whole group waits.
@@ -106,12 +100,7 @@ module Disqo
     private
 
     # Sends a command that has an alternative. It raises an Error as soon as repeating it is unlikely to help.
-    def offer(command, *options, token: true)
-      persist(command, options, token: token, final: %w[OLDNODE OOM])
-    rescue Refused => e
-      @client.warn_of_old_node if e.old_node?
-      raise
-    end
+    def offer(command, *options, token: true) = persist(command, options, token: token, final: %w[OOM])
 
     # Returns nil if the job keeps its priority.
     def promote(priority)
@@ -142,16 +131,13 @@ module Disqo
       @logger.error("disqo: the retry of #{@job.label} was not stored: #{error.message}")
       return bury("its retry was refused with #{error.code}") if error.is_a?(Refused) && error.permanent?
 
-      postpone([delay, Retry::PAUSE].max, for_room: true)
+      postpone([delay, Timing::NO_ROOM_PAUSE].max, for_room: true)
     end
 
     # A job that waits for room goes behind the others, which may free that room.
     def rest(delay, for_room)
-      return tell("NACK", "DELAY", delay, "FREE") if !for_room || @job.settings.key?("ordered")
-
-      offer("NACK", "DELAY", delay, "FREE", "YIELD")
-    rescue Error
-      tell("NACK", "DELAY", delay, "FREE")
+      yields = for_room && !@job.settings.key?("ordered")
+      tell("NACK", "DELAY", delay, "FREE", *("YIELD" if yields))
     end
 
     def rest_group(delay)
@@ -218,17 +204,14 @@ module Disqo
     end
 
     # Repeats a command as long as that may help, but not after an error with a final code. Then it raises the error.
-    # A reason that is too long for a node is cut.
     def persist(command, options, token: true, final: [])
       failures = 0
       begin
         @client.tell(@job, command, *options, token: token)
       rescue Error => e
-        shortened = Reason.shortened(options, e)
-        raise unless shortened || repeat?(command, e, final)
+        raise unless repeat?(command, e, final)
 
-        options = shortened || options
-        Timing.wait(Timing.pause(failures += 1, LONGEST_PAUSE)) { @job.cut_off? } unless shortened
+        Timing.wait(Timing.pause(failures += 1, LONGEST_PAUSE)) { @job.cut_off? }
         retry
       end
     end
@@ -249,4 +232,5 @@ module Disqo
       Timing.now < @search_ends
     end
   end
+  private_constant :Settlement
 end

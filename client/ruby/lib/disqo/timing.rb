@@ -4,6 +4,7 @@ module Disqo
   # Times in seconds, for the parts of this package.
   module Timing
     FIRST_PAUSE = 0.1
+    NO_ROOM_PAUSE = 5 # how long a job waits at least, if the broker has no room for its retry or its next step
     TTL_MAX = (2**32) - 1 # the most that the broker takes for TTL, RETRY and DELAY
     SPREAD_TTL = 3_153_600_000 # 100 years; a TTL near TTL_MAX gives its queue to the leader
     USUAL_TTL = 86_400 # what the broker gives if the producer says nothing
@@ -29,4 +30,5 @@ module Disqo
       [FIRST_PAUSE * (2**[failures - 1, 16].min), longest / 1.5].min * rand(0.5..1.5)
     end
   end
+  private_constant :Timing
 end

@@ -32,11 +32,9 @@ module Disqo
       each_copy(id, nil) do |copy, node|
         shown = copy.nil? || may_be_copy?(copy) ? ask_cluster(node, id) : copy
         return as_single_node(shown) unless shown.is_a?(Error)
+        return copy if shown.is_a?(Refused) && shown.permanent? # the user may not see the job's queue
 
-        too_old = shown.is_a?(Refused) && shown.permanent? && !shown.uncertain?
-        return copy if copy && too_old
-
-        doubt ||= shown unless too_old
+        doubt ||= shown
       end
       raise doubt if doubt
     end

@@ -23,13 +23,12 @@ module Disqo
   class Worker
     LONGEST_PAUSE = 5 # seconds after an error
     LAST_WAIT = 5     # seconds for handlers to end after Stopped
-    REASON_MAX = Reason::MAX # bytes; the longest REASON that the broker keeps
 
     # Which interrupts reach a handler.
     EXPOSED = { Stopped => :immediate }.freeze
     SPARED = { Stopped => :never, TimedOut => :immediate }.freeze
     STUCK_POLL = 0.25 # seconds between two looks for stuck handlers
-    private_constant :EXPOSED, :SPARED, :STUCK_POLL
+    private_constant :LONGEST_PAUSE, :LAST_WAIT, :EXPOSED, :SPARED, :STUCK_POLL
 
     # The error of a job whose handler ended its thread, with Thread.exit or Thread#kill.
     class ThreadKilled < StandardError; end
@@ -41,11 +40,11 @@ module Disqo
     #        also returns if its connection breaks: then it is lost, and another worker may have it
     # done:: is called with job, seconds and error (or nil) after each job, for metrics. While it returns within a
     #        millisecond, the thread's next job is fetched before it is called
-    # last_try:: is called with a job, and says whether a limit that the broker does not know allows no further try
-    # ack_on_return:: whether a job is done even if its block returns because the worker stops, as in version 0.4
+    # last_try:: private to disqo-worker: says for a job whether a limit that the broker does not know allows no
+    #            further try
     # time_limit:: seconds after which the block gets TimedOut, and its job has failed; by default there is no limit
     def initialize(client, queues:, threads: 5, stop_time: 25, held: false, logger: client.logger, done: nil,
-                   round_robin: false, last_try: nil, ack_on_return: false, time_limit: nil, &handler)
+                   round_robin: false, last_try: nil, time_limit: nil, &handler)
       raise ArgumentError, "a worker needs a block" unless handler
       raise ArgumentError, "a worker needs names of queues" if queues.empty? || queues.any? { |q| q.to_s.empty? }
       raise ArgumentError, "a worker needs threads" unless threads.positive?
@@ -55,7 +54,6 @@ module Disqo
       @threads = threads
       @stop_time = stop_time
       @time_limit = checked_limit(Options.value(time_limit))
-      @ack_on_return = ack_on_return
       @logger = Log.new(logger)
       @done = DoneHook.new(done, @logger)
       @isolation = Isolation.new(self, last_try)
@@ -95,6 +93,7 @@ module Disqo
     def stopping? = @stop.requested?
 
     # Whether the time to stop is over, so that handlers get Stopped.
+    # @api private
     def cut_off? = @stop.cut_off?
 
     private
@@ -304,7 +303,6 @@ module Disqo
     # Whether the handler may have ended because the worker stops.
     # @rbs (Job, Exception?) -> bool
     def stopped?(job, error)
-      return false if @ack_on_return && error.nil?
       return true if job.cut_off? # the handler may have swallowed Stopped, or wrapped it in another error
 
       job.reported_stopping? && job.retries? && !error.is_a?(Bury) && !error.is_a?(Fail)
