@@ -4,7 +4,11 @@ declare(strict_types=1);
 
 namespace Disqo;
 
-/** Reads the address of a node: host:port, with or without brackets around an IPv6 host. */
+/**
+ * Reads the address of a node: host:port, with or without brackets around an IPv6 host.
+ *
+ * @internal
+ */
 final class Address
 {
     public const USUAL = self::USUAL_HOST . ':' . self::USUAL_PORT;

@@ -9,6 +9,8 @@ namespace Disqo;
  *
  * The mark is an empty directory among the temporary files: creating one is atomic, and follows no symbolic link.
  * It only affects the order of addresses, so a client also works where it cannot be written.
+ *
+ * @internal
  */
 final class AvoidMark
 {

@@ -6,7 +6,11 @@ namespace Disqo;
 
 use Closure;
 
-/** Repeats an action with growing, random pauses. */
+/**
+ * Repeats an action with growing, random pauses.
+ *
+ * @internal
+ */
 final class Backoff
 {
     /** In seconds. */

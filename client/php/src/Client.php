@@ -15,11 +15,25 @@ use SensitiveParameter;
  */
 final class Client
 {
-    /** Seconds for a reply, after what the broker may wait. */
+    /**
+     * Seconds for a reply, after what the broker may wait.
+     *
+     * @internal
+     */
     public const ANSWER_TIME = 5.0;
 
-    /** The TTL of a job if the producer gives none, and the longest one (136 years). In seconds. */
+    /**
+     * The TTL of a job if the producer gives none, in seconds.
+     *
+     * @internal
+     */
     public const USUAL_TTL = 86400;
+
+    /**
+     * The longest TTL, in seconds: 136 years.
+     *
+     * @internal
+     */
     public const LONGEST_TTL = 4294967295;
 
     /** The longest wait of one WAITJOB, in seconds. A node that hangs is noticed only after it. */
@@ -39,7 +53,6 @@ final class Client
     private readonly Failover $failover;
     private readonly Log $log;
     private readonly Settings $queueSettings;
-    private bool $warnedOfOldNode = false;
 
     /**
      * An empty string counts as not set, also in $nodes and $tls.
@@ -50,9 +63,9 @@ final class Client
      * @param ?LoggerInterface $log gets a line for each node that is lost; null: PHP's error log
      * @param ?string $name of a worker's connections, without blanks; null: host:pid:script
      * @param bool $discover whether the cluster's other nodes are used while those in $nodes fail
-     * @param array<string, string> $discovered from settings(): which of $nodes were discovered, with their ids
+     * @param array<string, string> $discovered internal, from settings(): the ids of those $nodes that were discovered
      * @param bool $spread whether a random node is preferred to those in $nodes, so that many clients use all nodes
-     * @param ?string $seed from settings(): with $spread, clients with the same seed prefer the same node
+     * @param ?string $seed internal, from settings(): with $spread, clients with the same seed prefer the same node
      */
     public function __construct(
         array $nodes = [Address::USUAL],
@@ -116,6 +129,7 @@ final class Client
     /**
      * Returns the arguments for another client like this one, without the logger.
      *
+     * @internal
      * @return array<string, mixed>
      */
     public function settings(): array
@@ -132,7 +146,11 @@ final class Client
         ] + ($this->spreads() ? ['spread' => true, 'seed' => $this->nodes->spread->seed()] : []);
     }
 
-    /** Whether the client has the option spread. */
+    /**
+     * Whether the client has the option spread.
+     *
+     * @internal
+     */
     public function spreads(): bool
     {
         return $this->nodes->spread !== null;
@@ -141,6 +159,7 @@ final class Client
     /**
      * Takes over the nodes that another client like this one has discovered.
      *
+     * @internal
      * @param array<string, string> $discovered from its settings()
      */
     public function adopt(array $discovered): void
@@ -151,11 +170,12 @@ final class Client
     /**
      * Returns what QSET has set for a queue, by the names of QGET. It may be five seconds old.
      *
+     * @internal
      * @return array<string, mixed>
      */
     public function queueSettings(string $queue): array
     {
-        return $this->queueSettings->of($this, $queue);
+        return $this->queueSettings->of($queue);
     }
 
     /**
@@ -166,10 +186,14 @@ final class Client
      */
     public function settingsForAdd(string $queue): array
     {
-        return $this->queueSettings->forAdd($this, $queue);
+        return $this->queueSettings->forAdd($queue);
     }
 
-    /** Whether the broker is known to be a single node. It is not before the first command. */
+    /**
+     * Whether the broker is known to be a single node. It is not before the first command.
+     *
+     * @internal
+     */
     public function isSingleNode(): bool
     {
         return $this->nodes->alone;
@@ -296,25 +320,11 @@ final class Client
         } elseif ($uniqueFor !== null) {
             throw new InvalidArgumentException('uniqueFor needs a key: unique');
         }
-        $options = $replace ? [...$options, 'REPLACE'] : $options;
+        array_push($options, ...($replace ? ['REPLACE'] : []), ...($followUp ? ['FOLLOWUP'] : []));
         $repeat = $repeat || ($unique !== null && !$replace);
-        $add = function (array $options) use ($queue, $bodies, $timeout, $repeat, $followUp): array {
-            $job = fn (string $body): array => ['ADDJOB', $queue, $body, (int) ceil($timeout * 1000), ...$options];
-            $submit = fn (): array => $this->submit(array_map($job, $bodies), $timeout, $repeat, $followUp);
-            return $this->queueSettings->refreshDuring($queue, $submit);
-        };
-        try {
-            return $add($followUp ? [...$options, 'FOLLOWUP'] : $options);
-        } catch (Refused $e) {
-            if ($replace && $e->isOldNode()) {
-                throw new Refused("{$e->getMessage()} (replace needs version 0.6 at all nodes)", 0, $e);
-            }
-            if (!$followUp || !$e->isOldNode()) {
-                throw $e;
-            }
-            $this->warnOfOldNode();
-            return $add($options);
-        }
+        $job = fn (string $body): array => ['ADDJOB', $queue, $body, (int) ceil($timeout * 1000), ...$options];
+        $submit = fn (): array => $this->submit(array_map($job, $bodies), $timeout, $repeat, $followUp);
+        return $this->queueSettings->refreshDuring($queue, $submit);
     }
 
     /**
@@ -352,16 +362,6 @@ final class Client
     {
         $text = self::fields($this->call(['SHOW', $id, 'FULL', 'CLUSTER']))['progress'] ?? null;
         return is_string($text) ? $text : null;
-    }
-
-    /** Logs what an old node costs, once. */
-    public function warnOfOldNode(): void
-    {
-        if (!$this->warnedOfOldNode) {
-            $this->warnedOfOldNode = true;
-            $this->log->warning('a node is of version 0.3 or older. Until it is upgraded, a retry may be a new job, '
-                . 'quotas can refuse follow-ups, and a job that has failed for good counts as done', []);
-        }
     }
 
     /**
@@ -402,6 +402,7 @@ final class Client
     /**
      * Runs a command at each node that answers, and returns the replies. One node may answer under two addresses.
      *
+     * @internal
      * @param Closure(Closure(list<string|int>): mixed): mixed $ask gets a function that runs a command at the node
      * @return non-empty-list<mixed>
      */
@@ -423,8 +424,10 @@ final class Client
     /**
      * Runs a GETJOB. A node that is short of memory or connections is passed over like one that does not answer.
      *
+     * @internal
      * @param list<string|int> $words
-     * @param bool $held whether the words have HELD: see hold()
+     * @param bool $held whether the words have HELD. A held job returns to its queue when its connection ends. So
+     *     other commands use another connection until the next job
      * @param ?string $done the id of a job that the same write acknowledges first. It is set to null if that succeeds.
      *     If neither command gets through, they are not repeated: the reply is empty
      * @param ?string $result that of the job $done
@@ -455,17 +458,10 @@ final class Client
     }
 
     /**
-     * Runs a GETJOB with HELD. A held job returns to its queue when its connection ends. So other commands use another
-     * connection until the next job.
+     * Writes to the connection of a held job, so that no load balancer closes it as idle.
      *
-     * @param list<string|int> $words
+     * @internal
      */
-    public function hold(array $words, float $limit): mixed
-    {
-        return $this->fetch($words, $limit, true);
-    }
-
-    /** Writes to the connection of a held job, so that no load balancer closes it as idle. */
     public function keepHeld(): void
     {
         foreach ($this->nodes->inOrder() as $node) {
@@ -477,6 +473,7 @@ final class Client
      * Runs ACKJOB, NACK, BURY or WORKING for a delivered job, and returns the reply. It is 0 if the job has ended, or
      * another worker has it.
      *
+     * @internal
      * @param list<string|int> $options what follows the id
      */
     public function tell(string $command, string $delivery, array $options = [], float $limit = self::ANSWER_TIME): int
@@ -515,6 +512,7 @@ final class Client
     /**
      * Turns a reply in which names and values alternate into an array by name. A null reply has no fields.
      *
+     * @internal
      * @return array<string, mixed>
      */
     public static function fields(mixed $reply): array
@@ -529,12 +527,7 @@ final class Client
      */
     private function cancelAll(array $ids): bool
     {
-        try {
-            return $this->submit([['DELJOB', ...$ids, 'UNFINISHED', 'CLUSTER']], 0.0, false, false)[0] > 0;
-        } catch (Refused $e) {
-            $isOld = $e->isOldNode() && preg_match('/^D-[^:]{38}$/', $ids[0]) === 1; // it takes the word for an id
-            throw $isOld ? new Refused('ERR cancelling needs version 0.6 at all nodes: upgrade them', 0, $e) : $e;
-        }
+        return $this->submit([['DELJOB', ...$ids, 'UNFINISHED', 'CLUSTER']], 0.0, false, false)[0] > 0;
     }
 
     /**
@@ -576,14 +569,6 @@ final class Client
     private static function waitAt(Node $node, string $id, float $end): mixed
     {
         $seconds = max(0.001, min($end - Clock::now(), self::WAIT_TIME)); // 0 would be no limit
-        $words = ['WAITJOB', $id, (int) ceil($seconds * 1000), 'WITHRESULT'];
-        try {
-            return $node->call($words, $seconds + self::ANSWER_TIME);
-        } catch (Refused $e) {
-            if (str_contains($e->getMessage(), 'wrong number of arguments')) {
-                throw new Refused("ERR $node->address is of version 0.2, which has no results: upgrade it", 0, $e);
-            }
-            throw $e;
-        }
+        return $node->call(['WAITJOB', $id, (int) ceil($seconds * 1000), 'WITHRESULT'], $seconds + self::ANSWER_TIME);
     }
 }

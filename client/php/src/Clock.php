@@ -4,7 +4,11 @@ declare(strict_types=1);
 
 namespace Disqo;
 
-/** Time that no change of the system's clock moves. */
+/**
+ * Time that no change of the system's clock moves.
+ *
+ * @internal
+ */
 final class Clock
 {
     /** Returns seconds since an unknown moment. */

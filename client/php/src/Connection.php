@@ -12,6 +12,8 @@ use RuntimeException;
  *
  * Replies have the types of phpredis' rawCommand(): a null string is false, and a null array is empty. An error is
  * returned as a Refused. After Unanswered, the connection is of no further use.
+ *
+ * @internal
  */
 final class Connection
 {
@@ -93,7 +95,6 @@ final class Connection
         return max(Clock::now() - $this->repliedAt, microtime(true) - $this->repliedAtByWall);
     }
 
-    /** @internal */
     public function isStale(): bool
     {
         return $this->idleTime() > self::STALE;

@@ -8,7 +8,11 @@ use Closure;
 use LengthException;
 use Throwable;
 
-/** Gets one job at a time, keeps its lease, and tells the broker how the job ended. */
+/**
+ * Gets one job at a time, keeps its lease, and tells the broker how the job ended.
+ *
+ * @internal
+ */
 final class Consumer
 {
     /** Seconds for which a key stays reserved: if the deliveries of a job share it, and if only one call repeats it. */
@@ -33,7 +37,6 @@ final class Consumer
     /**
      * @param bool $held whether jobs return to their queue as soon as this process is gone
      * @param ?Closure(): bool $waits whether replace() should still wait for the end of an outage; null: it does not
-     * @param bool $ackOnReturn whether a handler that has seen isLost() still acknowledges its job, with the token
      * @param ?int $stopTime with it, the process that renews leases also reports a stuck handler, and ends a stop
      */
     public function __construct(
@@ -41,7 +44,6 @@ final class Consumer
         private readonly Log $log,
         private readonly bool $held = false,
         private readonly ?Closure $waits = null,
-        public readonly bool $ackOnReturn = false,
         ?int $stopTime = null,
     ) {
         $this->lease = new Lease($client, $held, $stopTime);
@@ -67,7 +69,7 @@ final class Consumer
      */
     public function completeAndTake(Job $job, array $queues): ?Job
     {
-        if ($job->sawLoss() || !$this->reports->isEmpty()) { // it may need its token, or wait as the others do
+        if (!$this->reports->isEmpty()) { // it may have to wait as the others do
             $this->complete($job);
             return null;
         }
@@ -131,10 +133,8 @@ final class Consumer
             return null;
         }
         [$queue, $id, $body] = $reply[0];
-        $counters = Client::fields(array_slice($reply[0], 3));
-        $tries = $counters['tries'] ?? $counters['nacks']; // a node of version 0.2 does not count tries
-        $kicks = $counters['kicks'] ?? 0;
-        $job = new Job($id, $queue, $body, $tries, $counters['token'], $this->lease, $this->client, $kicks);
+        ['tries' => $tries, 'token' => $token, 'kicks' => $kicks] = Client::fields(array_slice($reply[0], 3));
+        $job = new Job($id, $queue, $body, $tries, $token, $this->lease, $this->client, $kicks);
         $this->lease->hold($job->delivery(), $tries, $queue);
         return $job;
     }
@@ -162,31 +162,17 @@ final class Consumer
         $this->lease->limit($seconds);
     }
 
-    /**
-     * Says that the worker stops, or has got a second Ctrl-C.
-     *
-     * @internal
-     */
+    /** Says that the worker stops, or has got a second Ctrl-C. */
     public function tellStop(bool $hurried): void
     {
         $this->lease->tellStop($hurried);
     }
 
-    /**
-     * Gives the job back and tries the pending reports once, because the process exits without waiting for a handler.
-     *
-     * @internal
-     */
+    /** Gives the job back and tries the pending reports once, because the process exits without waiting for a handler. */
     public function abandon(): void
     {
         $this->lease->abandon();
         $this->reports->flush(Clock::now());
-    }
-
-    /** @deprecated It does what complete() does. To save a round trip, call completeAndTake(). */
-    public function completeWithNext(Job $job): void
-    {
-        $this->complete($job);
     }
 
     /** Acknowledges a job with its result, if it has one that the broker can take. */
@@ -212,18 +198,13 @@ final class Consumer
         }
     }
 
-    /** Ends a job as failed. If the broker refuses that, it is acknowledged all the same, so that it does not run again. */
+    /** Ends a job as failed. */
     public function fail(Job $job, string $reason): void
     {
-        if (!$this->offer($job, 'ACKJOB', 'FAILED', Failure::reason($reason)[1])) {
-            $this->report($job, 'ACKJOB', $job->delivery(), []);
-        }
+        $this->finish($job, 'ACKJOB', 'FAILED', Reason::cut($reason));
     }
 
-    /**
-     * Like finish(), for a command that has an alternative. Returns false if the broker refuses it, for example
-     * because a node is too old.
-     */
+    /** Like finish(), for a command that has an alternative. Returns false if the broker refuses it. */
     public function offer(Job $job, string $command, string|int ...$options): bool
     {
         return $this->refusalOf($job, $command, $options) === null;
@@ -263,15 +244,11 @@ final class Consumer
     private function refusalOf(Job $job, string $command, array $options): ?DisqoException
     {
         try {
-            $this->send($job, $job->delivery(), fn () => $this->tell($command, $job->delivery(), $options));
+            $this->send($job, $job->delivery(), fn () => $this->client->tell($command, $job->delivery(), $options));
             return null;
         } catch (DisqoException $e) {
-            if ($e instanceof Refused && $e->isOldNode()) {
-                $this->client->warnOfOldNode();
-            } else {
-                $context = ['command' => $command, 'error' => $e->getMessage()] + $job->context();
-                $this->log->warning('the broker did not take the end of a job; trying a simpler form', $context);
-            }
+            $context = ['command' => $command, 'error' => $e->getMessage()] + $job->context();
+            $this->log->warning('the broker did not take the end of a job; trying a simpler form', $context);
             return $e;
         }
     }
@@ -284,8 +261,7 @@ final class Consumer
     public function finish(Job $job, string $command, string|int ...$options): void
     {
         $succeeded = $command === 'ACKJOB' && ($options[0] ?? null) !== 'FAILED';
-        $fenced = $this->ackOnReturn && $job->sawLoss(); // it must not end the delivery of another worker
-        $this->report($job, $command, $succeeded && !$fenced ? $job->id : $job->delivery(), $options);
+        $this->report($job, $command, $succeeded ? $job->id : $job->delivery(), $options);
     }
 
     /**
@@ -357,11 +333,11 @@ final class Consumer
     private function tellOrSimplify(Job $job, string $command, string $target, array $options): void
     {
         try {
-            $this->tell($command, $target, $options);
+            $this->client->tell($command, $target, $options);
         } catch (Refused $e) {
             if (Remedy::for($e)->isOutage()) {
                 throw $e;
-            } elseif ($command === 'ACKJOB' && $options !== []) {
+            } elseif (($options[0] ?? null) === 'RESULT') {
                 $this->dropResult($job, $e);
                 $this->tellOrSimplify($job, $command, $target, []);
             } elseif ($e->isTransient()) {
@@ -373,20 +349,6 @@ final class Consumer
             } else {
                 throw $e;
             }
-        }
-    }
-
-    /**
-     * Cuts a reason that is too long for the node.
-     *
-     * @param list<string|int> $options
-     */
-    private function tell(string $command, string $target, array $options): void
-    {
-        try {
-            $this->client->tell($command, $target, $options);
-        } catch (Refused $e) {
-            $this->tell($command, $target, Reason::shortened($options, $e) ?? throw $e);
         }
     }
 
@@ -402,9 +364,8 @@ final class Consumer
 
     private function dropResult(Job $job, Throwable $error): void
     {
-        $old = $error instanceof Refused && $error->class() === 'BADID'; // it takes the word RESULT for an id
-        $why = $old ? 'a node of version 0.2 takes no results' : $error->getMessage();
-        $this->log->error('a job is acknowledged without its result', ['error' => $why] + $job->context());
+        $context = ['error' => $error->getMessage()] + $job->context();
+        $this->log->error('a job is acknowledged without its result', $context);
     }
 
     /** Returns the pause after this one, in seconds. */

@@ -6,7 +6,11 @@ namespace Disqo;
 
 use Closure;
 
-/** Runs commands at a node that works, and applies the Remedy of each error. */
+/**
+ * Runs commands at a node that works, and applies the Remedy of each error.
+ *
+ * @internal
+ */
 final class Failover
 {
     /** After so many failures of a node in a row, there is another line about it. */
@@ -16,7 +20,7 @@ final class Failover
         private readonly Nodes $nodes,
         private readonly Log $log,
         private readonly float $connectTimeout,
-        private readonly Riders $riders = new Riders(),
+        private readonly Riders $riders,
     ) {
     }
 

@@ -7,7 +7,11 @@ namespace Disqo;
 use Generator;
 use LogicException;
 
-/** The options with which a worker reports a failed job. */
+/**
+ * The options with which a worker reports a failed job.
+ *
+ * @internal
+ */
 final class Failure
 {
     /** The longest pause of a job without a BACKOFF, in seconds. */

@@ -7,7 +7,11 @@ namespace Disqo;
 use Closure;
 use Throwable;
 
-/** Keeps a child that a handler has forked from acting as the worker. */
+/**
+ * Keeps a child that a handler has forked from acting as the worker.
+ *
+ * @internal
+ */
 final class Fork
 {
     /** Calls a handler. A child that returns or throws from it ends here, before it could report its parent's job. */

@@ -11,9 +11,10 @@ final class Job
     private bool $sawLoss = false;
 
     /**
+     * @internal
      * @param int $tries earlier deliveries that failed or whose lease ran out; the loss of a node does not count
      * @param int $token grows with each delivery of the job, so a database can refuse what a late worker writes
-     * @param int $kicks how often KICK has brought the job back; 0 at a node of version 0.3
+     * @param int $kicks how often KICK has brought the job back
      */
     public function __construct(
         public readonly string $id,
@@ -22,14 +23,15 @@ final class Job
         public readonly int $tries,
         public readonly int $token,
         private readonly Lease $lease,
-        private readonly ?Client $client = null,
-        public readonly int $kicks = 0,
+        private readonly Client $client,
+        public readonly int $kicks,
     ) {
     }
 
     /**
      * Whether a job is delivered again if it is not acknowledged. With RETRY 0 it is not, and its id is even.
      *
+     * @internal
      * @param string $id with or without a token
      */
     public static function comesAgain(string $id): bool
@@ -40,12 +42,16 @@ final class Job
     /** Returns the key of the job's group, or null. It asks the broker, so call it while the handler runs. */
     public function group(): ?string
     {
-        $fields = $this->client?->showCopy($this->id)
+        $fields = $this->client->showCopy($this->id)
             ?? throw new Unreachable("no node shows job $this->id: it has ended, or the user lacks +show");
         return $fields['group'] ?? null;
     }
 
-    /** Returns how commands name this delivery of the job. */
+    /**
+     * Returns how commands name this delivery of the job.
+     *
+     * @internal
+     */
     public function delivery(): string
     {
         return "$this->id:$this->token";
@@ -70,7 +76,11 @@ final class Job
         $this->lease->progress($this->delivery(), $text);
     }
 
-    /** Whether isLost() has returned true. */
+    /**
+     * Whether isLost() has returned true.
+     *
+     * @internal
+     */
     public function sawLoss(): bool
     {
         return $this->sawLoss;
@@ -88,13 +98,21 @@ final class Job
         $this->result = $result;
     }
 
-    /** Returns what setResult() has got. */
+    /**
+     * Returns what setResult() has got.
+     *
+     * @internal
+     */
     public function result(): mixed
     {
         return $this->result;
     }
 
-    /** Returns the fields of a log line about the job. */
+    /**
+     * Returns the fields of a log line about the job.
+     *
+     * @internal
+     */
     public function context(): array
     {
         return ['id' => $this->id, 'queue' => $this->queue, 'try' => $this->tries + 1];

@@ -25,6 +25,8 @@ namespace Disqo;
  *     end               the same, and answer with the seconds that are left of the lease
  *     failed            like end, but send a NACK first
  *     back              like end, but give the job back first, unless it has failed at its time limit
+ *
+ * @internal
  */
 final class Keeper
 {
@@ -36,9 +38,8 @@ final class Keeper
     private const CHECK_WORKER = 1.0; // seconds between checks that the worker exists, and of its progress
     private const NAP = 0.01; // seconds in which lines collect, so that short jobs do not each wake this process
 
-    /** Seconds between changes of the progress, and for which it is left out after a node has refused it. */
+    /** Seconds between changes of the progress. */
     private const PROGRESS_PAUSE = 1.0;
-    private const PROGRESS_REFUSED = 60.0;
 
     /** Seconds after a time limit in which the worker may fail the job itself, with a trace of where it hung. */
     private const LIMIT_GRACE = 0.5;
@@ -71,7 +72,6 @@ final class Keeper
 
     private ?string $text = null; // the progress that each WORKING carries
     private float $nextText = 0.0; // when the text may change
-    private float $noTextUntil = 0.0;
 
     private int $limit = 0; // seconds
     private ?float $failAt = null; // when to send the NACK of the time limit; null: never
@@ -81,14 +81,14 @@ final class Keeper
      * @param resource $input
      * @param resource $output
      * @param bool $held whether it is no failure if the worker is killed
-     * @param ?int $worker its process ID. A child of the worker can keep the input open after the worker's end
+     * @param int $worker its process ID. A child of the worker can keep the input open after the worker's end
      */
     public function __construct(
         private $input,
         private $output,
         private readonly bool $held,
-        private readonly ?int $worker = null,
-        private readonly ?Progress $progress = null,
+        private readonly int $worker,
+        private readonly ?Progress $progress,
     ) {
     }
 
@@ -162,7 +162,7 @@ final class Keeper
     }
 
     /** @param list<string|int> $words */
-    private function fetch(array $words, float $limit, ?string $done, ?string $result = null): void
+    private function fetch(array $words, float $limit, ?string $done, ?string $result): void
     {
         try {
             $reply = $this->client->fetch($words, $limit, true, $done, $result);
@@ -220,7 +220,7 @@ final class Keeper
         }
     }
 
-    private function hold(string $id, string $tries = '0', string $queue = ''): void
+    private function hold(string $id, string $tries, string $queue): void
     {
         [$this->id, $this->tries, $this->saidLost] = [$id, (int) $tries, false];
         $this->waits = $this->isOverdue = false;
@@ -257,7 +257,7 @@ final class Keeper
     /** Takes over the handler's progress if it is time for that, and returns whether it has changed. */
     private function takesNewText(float $now): bool
     {
-        $text = $now < max($this->nextText, $this->noTextUntil) ? $this->text : $this->progress?->of($this->id);
+        $text = $now < $this->nextText ? $this->text : $this->progress?->of($this->id);
         if ($text === $this->text) {
             return false;
         }
@@ -282,7 +282,7 @@ final class Keeper
 
     private function workerIsGone(): bool
     {
-        if ($this->worker === null || !function_exists('posix_kill')) {
+        if (!function_exists('posix_kill')) {
             return false;
         }
         $isZombie = str_contains((string) @file_get_contents("/proc/$this->worker/status"), "State:\tZ");
@@ -315,17 +315,13 @@ final class Keeper
         }
     }
 
+    /** A node that has forgotten the token, as after a restart, renews no lease after half of the TTL. */
     private function refused(Refused $e): void
     {
-        $isTooLate = $e->class() === 'TOOLATE';
-        if ($this->text !== null && !$isTooLate && !Remedy::for($e)->isOutage()) { // as by a node of version 0.5
-            $this->text = null;
-            $this->next = Clock::now();
-            $this->noTextUntil = $this->next + self::PROGRESS_REFUSED;
-        } elseif (!$isTooLate) {
+        if ($e->class() !== 'TOOLATE') {
             $this->again();
         } elseif ($this->until !== null && $this->until > Clock::now()) {
-            $this->next = $this->until; // a node of version 0.2 renews no lease after half of the TTL
+            $this->next = $this->until;
         } else {
             $this->lost();
         }

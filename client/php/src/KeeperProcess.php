@@ -8,6 +8,8 @@ namespace Disqo;
  * Starts the process in which Keeper runs, and carries lines to and from it. It ends with this process, but is not its
  * child, so that the application's pcntl_wait() does not see it. It says "ready" first, then "detached" or, without
  * pcntl, "attached".
+ *
+ * @internal
  */
 final class KeeperProcess
 {

@@ -12,6 +12,8 @@ use WeakReference;
  *
  * If this process ends while it has a job, the other one sends a NACK. For a held job that is no failure, unless the
  * handler has ended the process: then this one says "failed" first.
+ *
+ * @internal
  */
 final class Lease
 {
@@ -36,8 +38,8 @@ final class Lease
     /** @param ?int $stopTime with it, the keeper has a Watch */
     public function __construct(
         private readonly Client $client,
-        private readonly bool $held = false,
-        private readonly ?int $stopTime = null,
+        private readonly bool $held,
+        private readonly ?int $stopTime,
     ) {
     }
 
@@ -61,7 +63,7 @@ final class Lease
      * @param list<string|int> $words
      * @param ?string $done see Client::fetch(), also for $result
      */
-    public function fetchHeld(array $words, float $limit, ?string &$done, ?string $result = null): mixed
+    public function fetchHeld(array $words, float $limit, ?string &$done, ?string $result): mixed
     {
         $this->prepare();
         $this->shareSettings();
@@ -76,7 +78,7 @@ final class Lease
         return $error === null ? $reply : throw new $error($reply);
     }
 
-    public function hold(string $id, int $tries = 0, string $queue = ''): void
+    public function hold(string $id, int $tries, string $queue): void
     {
         $this->announce($id, $tries, $queue);
         if ($this->keeper->hasEnded()) { // the write has shown it
@@ -147,11 +149,7 @@ final class Lease
         $this->keeper->write('waits ' . (int) $waits);
     }
 
-    /**
-     * Tells the Watch that the worker stops. A signal handler may call it.
-     *
-     * @internal
-     */
+    /** Tells the Watch that the worker stops. A signal handler may call it. */
     public function tellStop(bool $hurried): void
     {
         if ($this->keeper?->isOwn()) {
@@ -159,11 +157,7 @@ final class Lease
         }
     }
 
-    /**
-     * Lets the keeper give the held job back, in one short attempt.
-     *
-     * @internal
-     */
+    /** Lets the keeper give the held job back, in one short attempt. */
     public function abandon(): void
     {
         $this->id = null;

@@ -7,7 +7,11 @@ namespace Disqo;
 use Psr\Log\LoggerInterface;
 use Throwable;
 
-/** Writes to a PSR-3 logger or, if there is none, to PHP's error log. */
+/**
+ * Writes to a PSR-3 logger or, if there is none, to PHP's error log.
+ *
+ * @internal
+ */
 final class Log
 {
     /** Control characters, separators of lines and changes of direction, as bytes: a name need not be valid UTF-8. */

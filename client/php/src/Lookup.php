@@ -4,7 +4,11 @@ declare(strict_types=1);
 
 namespace Disqo;
 
-/** The unfinished jobs that have a key, in the whole cluster. */
+/**
+ * The unfinished jobs that have a key, in the whole cluster.
+ *
+ * @internal
+ */
 final class Lookup
 {
     private const UNFINISHED = ['STATE', 'queued', 'STATE', 'active', 'STATE', 'delayed', 'STATE', 'dead'];

@@ -6,12 +6,13 @@ namespace Disqo;
 
 use Closure;
 
-/** A node of the cluster, and the connection to it. */
+/**
+ * A node of the cluster, and the connection to it.
+ *
+ * @internal
+ */
 final class Node
 {
-    /** Seconds until a node that does not know an option of GETJOB is asked again: it may have been upgraded. */
-    private const ASK_AGAIN = 60.0;
-
     /** PHP has no special error for a timeout in connecting, so a failure after this share of the limit is one. */
     private const TIMEOUT_SHARE = 0.9;
 
@@ -50,9 +51,6 @@ final class Node
     /** When the node is asked for the other ones again, in seconds of Clock. 0: it failed or was never used. */
     public float $listAt = 0.0;
 
-    /** @var array<string, float> options of GETJOB that are left out, and until when, in seconds of Clock */
-    private array $unknown = [];
-
     private ?Connection $connection = null;
 
     /** The connection that no command uses: see setAside(). */
@@ -74,8 +72,8 @@ final class Node
         private readonly ?string $password,
         private readonly ?array $tls,
         private readonly float $connectTimeout,
-        private readonly ?string $name = null,
-        private readonly Riders $riders = new Riders(),
+        private readonly ?string $name,
+        private readonly Riders $riders,
     ) {
     }
 
@@ -131,7 +129,6 @@ final class Node
             $this->connection = null;
             throw $this->expectedId === null ? $e : new Unreachable($e->getMessage(), 0, $e);
         }
-        $this->unknown = [];
         $this->listAt = Clock::now() + Nodes::LIST_AGAIN;
         return true;
     }
@@ -143,13 +140,8 @@ final class Node
      */
     public function call(array $words, float $limit): mixed
     {
-        try {
-            return $this->ask($words, $limit);
-        } catch (Refused $e) { // version 0.4 does not know LOCAL, and covers one node without it
-            $local = end($words) === 'LOCAL' && in_array($words[0], ['SHOW', 'QPEEK', 'JSCAN'], true);
-            $unknown = preg_match('/^ERR (syntax error|wrong number of arguments)/', $e->getMessage()) === 1;
-            return $local && $unknown ? $this->call(array_slice($words, 0, -1), $limit) : throw $e;
-        }
+        return $this->run(fn (Connection $connection): mixed =>
+            $this->send($connection, [$words], $limit) ?? $connection->receive($limit));
     }
 
     /**
@@ -164,39 +156,26 @@ final class Node
     }
 
     /**
-     * Runs a GETJOB. If its first option is WITHTRIES, it leaves out what an old node does not know: LOCAL in
-     * version 0.4, also WITHKICKS in 0.3, and also WITHTRIES in 0.2.
+     * Runs a GETJOB.
      *
      * @param list<string|int> $words
      * @param ?string $done the id of a job that the same write acknowledges first. It is set to null if that succeeds
      * @param ?string $result that of the job $done
      */
-    public function fetch(array $words, float $limit, ?string &$done = null, ?string $result = null): mixed
+    public function fetch(array $words, float $limit, ?string &$done, ?string $result): mixed
     {
         $this->name(Client::ANSWER_TIME);
-        $simplifies = ($words[1] ?? null) === 'WITHTRIES';
         $report = ['ACKJOB', $done, ...($result === null ? [] : ['RESULT', $result])];
-        while (true) {
-            $known = $simplifies && $this->unknown !== [] ? $this->withKnownOptions($words) : $words;
-            try {
-                return $this->run(function (Connection $connection) use ($known, $limit, $report, &$done): mixed {
-                    $stopped = $this->send($connection, $done === null ? [$known] : [$report, $known], $limit);
-                    if ($stopped !== null) {
-                        return $stopped;
-                    }
-                    if ($done !== null && is_int($connection->receive($limit))) {
-                        $done = null;
-                    }
-                    return $connection->await($limit);
-                });
-            } catch (Refused $e) {
-                $named = preg_match("/^ERR syntax error: '(WITHTRIES|WITHKICKS|LOCAL)'/", $e->getMessage(), $option);
-                if (!$simplifies || $named !== 1 || isset($this->unknown[$option[1]])) {
-                    throw $e;
-                }
-                $this->unknown[$option[1]] = Clock::now() + self::ASK_AGAIN;
+        return $this->run(function (Connection $connection) use ($words, $limit, $report, &$done): mixed {
+            $stopped = $this->send($connection, $done === null ? [$words] : [$report, $words], $limit);
+            if ($stopped !== null) {
+                return $stopped;
             }
-        }
+            if ($done !== null && is_int($connection->receive($limit))) {
+                $done = null;
+            }
+            return $connection->await($limit);
+        });
     }
 
     /**
@@ -214,7 +193,7 @@ final class Node
             throw new Unreachable('no connection', 0, $e->getPrevious());
         }
         try {
-            return count($commands) === 1 ? [$this->ask($commands[0], $limit)] : $this->transact($commands, $limit);
+            return count($commands) === 1 ? [$this->call($commands[0], $limit)] : $this->transact($commands, $limit);
         } catch (Unreachable $e) {
             $this->leaving = $this->broke;
             $this->broke = false;
@@ -237,24 +216,6 @@ final class Node
         } catch (Unanswered) {
             $this->aside = null;
         }
-    }
-
-    /**
-     * @param list<string|int> $words of a GETJOB
-     * @return list<string|int>
-     */
-    private function withKnownOptions(array $words): array
-    {
-        $this->unknown = array_filter($this->unknown, fn (float $until): bool => Clock::now() < $until);
-        $queues = array_splice($words, (int) array_search('FROM', $words, true));
-        return [...array_diff($words, array_keys($this->unknown)), ...$queues];
-    }
-
-    /** @param list<string|int> $words */
-    private function ask(array $words, float $limit): mixed
-    {
-        return $this->run(fn (Connection $connection): mixed =>
-            $this->send($connection, [$words], $limit) ?? $connection->receive($limit));
     }
 
     /**
@@ -369,8 +330,8 @@ final class Node
 
     /**
      * Logs in, and checks that the right node answers. A frozen node still accepts connections. CLIENT CAPA asks a
-     * node to say LEAVING before it closes the connection; older nodes refuse it. At a discovered address, the riders
-     * wait until the node is known to be the right one.
+     * node to say LEAVING before it closes the connection. At a discovered address, the riders wait until the
+     * node is known to be the right one.
      *
      * @return ?Refused why the node cannot be used
      */

@@ -6,7 +6,11 @@ namespace Disqo;
 
 use Closure;
 
-/** The nodes of a cluster, in the order in which they are tried. */
+/**
+ * The nodes of a cluster, in the order in which they are tried.
+ *
+ * @internal
+ */
 final class Nodes
 {
     /** Seconds until a node is used again after its first failure, and after many. */
@@ -44,8 +48,8 @@ final class Nodes
     public function __construct(
         private readonly array $given,
         private readonly Closure $create,
-        private readonly bool $discover = true,
-        public readonly ?Spread $spread = null,
+        private readonly bool $discover,
+        public readonly ?Spread $spread,
     ) {
         $this->needsList = $discover && $spread !== null;
         $this->update($given);
@@ -173,8 +177,8 @@ final class Nodes
         return $wait;
     }
 
-    /** Notes that a node works. Returns whether it should be asked for the other nodes. */
-    public function answered(Node $node): bool
+    /** Notes that a node works. */
+    public function answered(Node $node): void
     {
         ($this->marks[$node->address] ?? null)?->clear();
         unset($this->marks[$node->address]);
@@ -183,7 +187,6 @@ final class Nodes
         $node->works = true;
         $node->hasAnswered = true;
         $this->needsList = false;
-        return $node->listAt <= Clock::now();
     }
 
     /** Returns a new node, which is avoided if it has just timed out for another process. */

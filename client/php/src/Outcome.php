@@ -25,7 +25,10 @@ final class Outcome
     ) {
     }
 
-    /** @param array{string, string|false|null} $reply to WAITJOB WITHRESULT */
+    /**
+     * @internal
+     * @param array{string, string|false|null} $reply to WAITJOB WITHRESULT
+     */
     public static function of(array $reply): self
     {
         [$status, $text] = $reply;

@@ -4,7 +4,11 @@ declare(strict_types=1);
 
 namespace Disqo;
 
-/** The name of a worker's connections. The broker shows it as the worker of a job. */
+/**
+ * The name of a worker's connections. The broker shows it as the worker of a job.
+ *
+ * @internal
+ */
 final class ProcessName
 {
     /** Returns host:pid:program, in the characters that CLIENT SETNAME takes. */

@@ -9,6 +9,8 @@ namespace Disqo;
  *
  * The worker has both ends, and takes an unread text out before it puts the next one in. A pipe would fill up while the
  * keeper waits for a node, and then either block the handler or drop the latest text.
+ *
+ * @internal
  */
 final class Progress
 {

@@ -6,7 +6,11 @@ namespace Disqo;
 
 use Closure;
 
-/** Keeps expected warnings from the application's error handler, which may throw them in spite of "@". */
+/**
+ * Keeps expected warnings from the application's error handler, which may throw them in spite of "@".
+ *
+ * @internal
+ */
 final class Quietly
 {
     /** @param ?string $warning gets the first warning */

@@ -6,13 +6,17 @@ namespace Disqo;
 
 use Throwable;
 
-/** Why a job has failed: the error on one line, by which the broker groups jobs, and then its stack trace. */
+/**
+ * Why a job has failed: the error on one line, by which the broker groups jobs, and then its stack trace.
+ *
+ * @internal
+ */
 final class Reason
 {
     /** The broker keeps so many bytes. */
     private const MAX = 8192;
 
-    /** Bytes of the first line. That is all that a node of version 0.3 takes. */
+    /** Bytes of the first line. WAITJOB returns so many. */
     private const FIRST_LINE_MAX = 512;
 
     /** Bytes of a message that is too long for the first line. The rest is for the frames. */
@@ -38,24 +42,6 @@ final class Reason
             $end--;
         }
         return substr($text, 0, $end);
-    }
-
-    /**
-     * Returns the options of a command with as much of their reason as every node takes, or null if the error is not
-     * about its size. Version 0.3 refuses a long reason, and so does a node whose max-job-size is smaller.
-     *
-     * @param list<string|int> $options
-     * @return ?list<string|int>
-     */
-    public static function shortened(array $options, DisqoException $error): ?array
-    {
-        $at = array_key_first(array_intersect($options, ['REASON', 'FAILED']));
-        $reason = $at === null ? '' : (string) ($options[$at + 1] ?? '');
-        $size = strlen($reason);
-        if ($size <= self::FIRST_LINE_MAX || !str_contains($error->getMessage(), " of $size bytes exceeds ")) {
-            return null;
-        }
-        return array_replace($options, [$at + 1 => self::cut($reason, self::FIRST_LINE_MAX)]);
     }
 
     private static function firstLine(string $text): string

@@ -13,13 +13,11 @@ final class Refused extends DisqoException
         return explode(' ', $this->getMessage(), 2)[0];
     }
 
-    /** Whether a node of the cluster is too old for an option of the command. It may take the option for an id. */
-    public function isOldNode(): bool
-    {
-        return preg_match('/^(OLDNODE|BADID|ERR syntax error)/', $this->getMessage()) === 1;
-    }
-
-    /** Whether the cause is the state of a node, so that the same command may work later or at another node. */
+    /**
+     * Whether the cause is the state of a node, so that the same command may work later or at another node.
+     *
+     * @internal
+     */
     public function isTransient(): bool
     {
         return in_array(Remedy::for($this), [Remedy::OtherNode, Remedy::RepeatHere, Remedy::OtherNodeUnlessProducer]);

@@ -4,7 +4,11 @@ declare(strict_types=1);
 
 namespace Disqo;
 
-/** What to do after an error: the table in docs/reference/client-contract.md. */
+/**
+ * What to do after an error: the table in docs/reference/client-contract.md.
+ *
+ * @internal
+ */
 enum Remedy
 {
     case OtherNode;

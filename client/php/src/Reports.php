@@ -7,7 +7,11 @@ namespace Disqo;
 use Closure;
 use WeakReference;
 
-/** Tells the broker how jobs have ended. A report that does not get through is kept, and repeated between jobs. */
+/**
+ * Tells the broker how jobs have ended. A report that does not get through is kept, and repeated between jobs.
+ *
+ * @internal
+ */
 final class Reports
 {
     /** Seconds for which a process that ends still repeats its reports, unless flush() was called. */

@@ -28,6 +28,7 @@ final class Retry extends RuntimeException
     }
 
     /**
+     * @internal
      * @param ?string $reason by default the message
      * @return list<string|int> the options of NACK
      */

@@ -6,7 +6,11 @@ namespace Disqo;
 
 use Closure;
 
-/** Caches what QSET has set for queues. */
+/**
+ * Caches what QSET has set for queues.
+ *
+ * @internal
+ */
 final class Settings
 {
     /** Seconds for which QGET is not repeated after a reply, and after a refusal. */
@@ -25,23 +29,20 @@ final class Settings
      */
     private array $known = [];
 
-    /** @param ?Failover $failover that of the client; null: each QGET is a call of its own */
-    public function __construct(
-        private readonly ?Failover $failover = null,
-        private readonly Riders $riders = new Riders(),
-    ) {
+    public function __construct(private readonly Failover $failover, private readonly Riders $riders)
+    {
     }
 
     /**
      * Returns fresh settings. If QGET fails, they are the last known ones, or none: a job must not be refused because
-     * the broker is older.
+     * of that.
      *
      * @return array<string, mixed>
      */
-    public function of(Client $client, string $queue): array
+    public function of(string $queue): array
     {
         if (!$this->is('fresh', $queue)) {
-            $this->note($queue, $this->ask($client, $queue));
+            $this->note($queue, $this->ask($queue));
         }
         return $this->known[$queue]['settings'] ?? [];
     }
@@ -51,9 +52,9 @@ final class Settings
      *
      * @return array<string, mixed>
      */
-    public function forAdd(Client $client, string $queue): array
+    public function forAdd(string $queue): array
     {
-        return $this->is('usable', $queue) ? $this->known[$queue]['settings'] : $this->of($client, $queue);
+        return $this->is('usable', $queue) ? $this->known[$queue]['settings'] : $this->of($queue);
     }
 
     /** Runs an add. If the settings of its queue are stale, a QGET goes in the same write. */
@@ -78,15 +79,14 @@ final class Settings
     }
 
     /** Returns the reply to QGET, or its error. On a new connection, it goes with the greeting. */
-    private function ask(Client $client, string $queue): mixed
+    private function ask(string $queue): mixed
     {
         $words = ['QGET', $queue];
         $ask = function (Node $node) use ($words): mixed {
             $reply = $this->riders->withdraw($words) ?? $node->call($words, Client::ANSWER_TIME);
             return $reply instanceof Refused ? throw $reply : $reply;
         };
-        $run = fn (): mixed =>
-            $this->failover ? $this->failover->run($ask, repeatFor: Client::ANSWER_TIME) : $client->call($words);
+        $run = fn (): mixed => $this->failover->run($ask, repeatFor: Client::ANSWER_TIME);
         try {
             return $this->riders->carry($words, $run);
         } catch (DisqoException $e) {

@@ -9,6 +9,8 @@ namespace Disqo;
  * node's id. So it outlasts a restart of the node, and takes no state.
  *
  * A discovered address may be out of reach, as behind NAT. So it is preferred only after a trial connection.
+ *
+ * @internal
  */
 final class Spread
 {

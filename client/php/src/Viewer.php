@@ -6,7 +6,11 @@ namespace Disqo;
 
 use Closure;
 
-/** Gets the fields of SHOW FULL for a job. It begins with LOCAL, because CLUSTER waits for a frozen node. */
+/**
+ * Gets the fields of SHOW FULL for a job. It begins with LOCAL, because CLUSTER waits for a frozen node.
+ *
+ * @internal
+ */
 final class Viewer
 {
     public function __construct(
@@ -26,10 +30,12 @@ final class Viewer
         }
         try {
             $job = $job === null || self::mayBeCopy($job) ? $this->askCluster() : $job;
-        } catch (Refused $e) { // an old node does not know CLUSTER
-            $job = $e->class() === 'INCOMPLETE' ? throw $e : $this->askEachNode();
-        } catch (DisqoException) {
-            $job = $this->failover->run($this->show('CLUSTER'));
+        } catch (DisqoException $e) {
+            $job = match (true) {
+                !$e instanceof Refused, $e->isTransient() => $this->failover->run($this->show('CLUSTER')),
+                $e->mayHaveRun() => throw $e, // INCOMPLETE
+                default => null, // the user may not see the job's queue
+            };
         }
         return match ($job['state'] ?? null) {
             'acked' => null, // it has ended, but stays while a holder is down
@@ -43,8 +49,6 @@ final class Viewer
     {
         try {
             return $this->failover->run($this->show('LOCAL')) ?? $this->askCluster();
-        } catch (Refused) {
-            return $this->askEachNode();
         } catch (DisqoException) {
             return null;
         }
@@ -64,22 +68,6 @@ final class Viewer
     private function askCluster(): ?array
     {
         return $this->failover->at($this->nodes->usable()[0], $this->show('CLUSTER'));
-    }
-
-    /** @return ?array<string, mixed> the first copy that a node shows */
-    private function askEachNode(): ?array
-    {
-        foreach ($this->nodes->usable() as $node) {
-            try {
-                $copy = $this->failover->at($node, $this->show('LOCAL'));
-            } catch (DisqoException) {
-                continue;
-            }
-            if ($copy !== null) {
-                return $copy;
-            }
-        }
-        return null;
     }
 
     /** @return Closure(Node): ?array<string, mixed> */

@@ -68,8 +68,7 @@ final class Worker
      * @param bool $held whether a job returns to its queue as soon as this process is gone, without using up a try. It
      *     also returns if its connection breaks: then it is lost, and another worker may have it
      * @param bool $roundRobin whether the queues take turns instead
-     * @param bool $ackOnReturn whether a job is done even if its handler returns after it has caught Stopped or seen
-     *     isLost(), as in version 0.4. A lost job stays if another worker has got it meanwhile
+     * @param mixed $unused must stay null. Without it, PHP would take a positional ackOnReturn for the time limit
      * @param int|float|null $timeLimit seconds, rounded up, after which a job fails and Stopped is thrown in its
      *     handler; null or 0: no limit
      */
@@ -82,9 +81,14 @@ final class Worker
         private readonly ?Closure $done = null,
         bool $held = false,
         private readonly bool $roundRobin = false,
-        private readonly bool $ackOnReturn = false,
+        mixed $unused = null,
         int|float|null $timeLimit = null,
     ) {
+        if ($unused !== null) {
+            throw new InvalidArgumentException(
+                'disqo: a worker has no option ackOnReturn: remove the ninth argument, and give timeLimit by name',
+            );
+        }
         $timeLimit ??= 0;
         if (!($timeLimit >= 0 && $timeLimit <= self::LONGEST_LIMIT)) {
             throw new InvalidArgumentException('disqo: timeLimit must be from 0 to ' . self::LONGEST_LIMIT . ' s');
@@ -98,7 +102,7 @@ final class Worker
         $worker = WeakReference::create($this); // a cycle would keep the process that renews leases alive
         $this->stop = new Stop($stopTime);
         $this->waits = static fn (): bool => Clock::now() < $worker->get()->stop->cancelAt;
-        $this->consumer = new Consumer($client, $this->log, $held, $this->waits, $ackOnReturn, $stopTime);
+        $this->consumer = new Consumer($client, $this->log, $held, $this->waits, $stopTime);
     }
 
     /**
@@ -372,9 +376,6 @@ final class Worker
                 Failure::unlessFinished(Fork::confine(fn () => ($this->handle)($job)));
             } finally {
                 $this->handling = false; // or the alarm could throw in the catch below
-            }
-            if ($this->ackOnReturn) {
-                return null;
             }
             return $job->sawLoss() ? new Stopped('the lease was lost') : $this->stopped;
         } catch (Throwable $e) {

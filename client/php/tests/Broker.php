@@ -59,7 +59,7 @@ final class Broker
     {
         $command = [
             getenv('DISQO') ?: 'disqo', '--port', "$this->port", '--bind', '127.0.0.1', '--dir', $this->folder,
-            '--cluster-name', $this->cluster, '--appendonly', 'yes', '--procs', '4', ...$this->tlsFlags,
+            '--cluster-name', $this->cluster, '--procs', '4', ...$this->tlsFlags,
         ];
         $this->process = new Process($command, "$this->folder/log");
         Check::until("the broker answers, see $this->folder/log", function (): bool {
@@ -123,10 +123,10 @@ final class Broker
         return preg_match("/cmdstat_$command:calls=(\\d+)/", $this->do('INFO', 'all'), $found) ? (int) $found[1] : 0;
     }
 
-    /** Returns a field of SHOW FULL, or null if there is no such job. */
+    /** Returns a field of SHOW FULL, or null if this node has no copy of the job. */
     public function show(string $id, string $field): mixed
     {
-        return array_column(array_chunk($this->do('SHOW', $id, 'FULL') ?: [], 2), 1, 0)[$field] ?? null;
+        return array_column(array_chunk($this->do('SHOW', $id, 'FULL', 'LOCAL') ?: [], 2), 1, 0)[$field] ?? null;
     }
 
     /**

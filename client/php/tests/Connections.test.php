@@ -171,13 +171,6 @@ return [
         Check::same(['SHOW id FULL LOCAL'], array_values(preg_grep('/^SHOW/', $node->commands->lines())));
     },
 
-    'show asks the nodes one by one if they are old' => function (): void {
-        $old = fn (string $reply): Scripted =>
-            new Scripted(['/LOCAL|CLUSTER/' => '-ERR syntax error', '/^SHOW/' => $reply]);
-        $nodes = [$old('$-1'), $old("*2\r\n+queue\r\n+far")];
-        Check::same(['queue' => 'far'], (new Client(array_column($nodes, 'address'), connectTimeout: 60))->show('id'));
-    },
-
     'leases are renewed with the options of the worker\'s PHP' => function (): void {
         [$broker] = Broker::cluster(1);
         $broker->do('ADDJOB', 'q', 'gate', 0);

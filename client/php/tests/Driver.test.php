@@ -231,10 +231,18 @@ return [
         Check::same([], $warnings(['driver' => 'disqo'], ['default' => ['database' => '0']]));
         $ofRedis = ['connection' => 'default', 'migration_batch_size' => 5];
         Check::same(['setting connection', 'setting migration_batch_size'], $warnings($ofRedis));
-        Check::same(['setting block_for'], $warnings(['block_for' => 0]));
+        $cached = ['keep_place' => null, 'ack_on_return' => false, 'block_for' => 0];
+        Check::same(['setting keep_place', 'setting ack_on_return'], $warnings($cached));
         Check::same(['prefix'], $warnings([], ['options' => ['prefix' => 'staging-']]));
         Check::same(['prefix'], $warnings([], ['default' => ['database' => '2']]));
         Check::same([], $warnings(['prefix' => ''], ['options' => ['prefix' => 'staging-']]));
+    },
+
+    'a removed setting is an error' => function (): void {
+        foreach ([['keep_place', true], ['keep_place', false], ['ack_on_return', true], ['ack_on_return', '1']] as [$name, $value]) {
+            $error = Check::throws(InvalidArgumentException::class, fn () => (new DisqoConnector())->connect([$name => $value]));
+            Check::same(true, str_contains($error->getMessage(), "no setting $name"));
+        }
     },
 
     'jobs are listed by state, each once' => function () use ($connect, $payload): void {

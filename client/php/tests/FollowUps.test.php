@@ -171,7 +171,7 @@ return [
         $broker = $start();
         array_map('dispatch', [$chain(), new Link('bad')]);
         $delivery = fn (array $job): string =>
-            "*1\r\n*7\r\n+default\r\n+id1\r\n\$" . strlen($job[2]) . "\r\n$job[2]\r\n+tries\r\n:0\r\n+token\r\n:7";
+            "*1\r\n*9\r\n+default\r\n+id1\r\n\$" . strlen($job[2]) . "\r\n$job[2]\r\n+tries\r\n:0\r\n+token\r\n:7\r\n+kicks\r\n:0";
         $node = new Scripted([
             '/^GETJOB/' => array_map($delivery, $broker->do('GETJOB', 'COUNT', 2, 'FROM', 'default')),
             '/^ADDJOB/' => '+id3',

@@ -62,13 +62,13 @@ return [
         }
     },
 
-    'beside an old node, a successor has the group and the options of its job' => function () use ($doOne): void {
+    'if NACK TTL is refused, a successor has the group and the options of its job' => function () use ($doOne): void {
         $shown = '+queue +q +ttl :9 +retry :7 +repl :1 +priority :5 +max-tries :3 +backoff-base :2 +backoff-max :4 '
             . '+keep :600 +group +ann';
         $node = new Scripted([
-            '/^GETJOB/' => "*1\r\n*7\r\n+q\r\n+D-05a0\r\n+x\r\n+token\r\n:7\r\n+tries\r\n:1",
+            '/^GETJOB/' => "*1\r\n*9\r\n+q\r\n+D-05a0\r\n+x\r\n+token\r\n:7\r\n+tries\r\n:1\r\n+kicks\r\n:0",
             '/^SHOW/' => strtr("*20 $shown", [' ' => "\r\n"]),
-            '/^NACK/' => '-OLDNODE upgrade it',
+            '/^NACK/' => '-ERR refused',
             '/^ADDJOB/' => '+id',
             '/^ACKJOB/' => ':1',
         ]);

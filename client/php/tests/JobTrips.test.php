@@ -19,7 +19,7 @@ use Psr\Log\NullLogger;
 
 $app = require __DIR__ . '/laravel.php';
 $connect = fn (string ...$addresses): Client => new Client($addresses, log: new NullLogger(), discover: false);
-$delivery = fn (string $id): string => "*1\r\n*7\r\n+q\r\n+$id\r\n+x\r\n+tries\r\n:0\r\n+token\r\n:7";
+$delivery = fn (string $id): string => "*1\r\n*9\r\n+q\r\n+$id\r\n+x\r\n+tries\r\n:0\r\n+token\r\n:7\r\n+kicks\r\n:0";
 $ofJobs = fn (array $writes): array => array_values(preg_replace('/^HELLO /', '', preg_grep('/JOB|NACK/', $writes)));
 $reports = fn (Scripted $node): array => array_values(preg_grep('/^(ACKJOB|NACK)/', $node->commands->lines()));
 
@@ -234,7 +234,7 @@ return [
     },
 
     'a refused fetch does not repeat the report' => function () use ($connect, $delivery, $work, $reports): void {
-        foreach (['-LEAVING bye', "-ERR syntax error: 'LOCAL'", '-NOPERM no'] as $refusal) {
+        foreach (['-LEAVING bye', '-NOPERM no'] as $refusal) {
             $replies = ['/^GETJOB.*LOCAL/' => $refusal, '/^GETJOB/' => array_map($delivery, ['a1', 'b1']), '/^ACK/' => ':1'];
             $node = new Scripted($replies);
             $other = new Scripted(['/^GETJOB/' => $delivery('b1'), '/^ACKJOB/' => ':1']);

@@ -143,15 +143,6 @@ return [
         Check::same(2, $count($node, '/^DELJOB b c a UNFINISHED CLUSTER$/'));
     },
 
-    'an old node is named as the cause' => function () use ($scripted, $count): void {
-        $client = $scripted($node = new Scripted(['/^DELJOB/' => '-BADID no', '/^ADDJOB/' => '-ERR syntax error']));
-        $cancel = fn () => $client->cancel('D-fdf6e553-9saZ3LXh9y0l+k9D4FMoBlz6-05a1');
-        foreach ([$cancel, fn () => $client->add('q', 'x', unique: 'k', replace: true, followUp: true)] as $call) {
-            Check::same(true, str_contains(Check::throws(Refused::class, $call)->getMessage(), 'needs version 0.6'));
-        }
-        Check::same(2, $count($node, '/^(ADD|DEL)JOB/'));
-    },
-
     'Laravel gives a job a key' => function () use ($laravel, $drain): void {
         [$broker, $queue] = $laravel();
         $first = $queue->push((new Keyed('first'))->withKey(7));

@@ -48,7 +48,7 @@ return [
     'a worker needs no name' => function (): void {
         $node = new Scripted([
             '/^CLIENT/' => '-NOPERM not for you',
-            '/^GETJOB/' => "*1\r\n*7\r\n+q\r\n+id0\r\n+x\r\n+tries\r\n:0\r\n+token\r\n:7",
+            '/^GETJOB/' => "*1\r\n*9\r\n+q\r\n+id0\r\n+x\r\n+tries\r\n:0\r\n+token\r\n:7\r\n+kicks\r\n:0",
         ]);
         Check::same('id0', (new Consumer(new Client([$node->address]), new Log(null)))->next(['q'], 0)->id);
     },

@@ -18,7 +18,6 @@ use Disqo\Tests\Lines;
 use Disqo\Tests\Record;
 use Disqo\Tests\Process;
 use Disqo\Tests\Reporter;
-use Disqo\Tests\Scripted;
 use Disqo\Tests\Task;
 use Illuminate\Broadcasting\BroadcastEvent;
 use Illuminate\Cache;
@@ -93,18 +92,6 @@ return [
             $ids = [$queue->pushOn("q$n", new Call()), $queue->pushOn("q$n", new Call())];
             $work($handler, "q$n", new WorkerOptions(maxTries: $tries));
             Check::same($ids[$next], $queue->pop("q$n")->getJobId());
-        }
-    },
-
-    'keep_place' => function () use ($app, $with, $work, $release): void {
-        [$broker] = $with('*', 'ORDERED');
-        foreach ([[true, 0, 0], [false, 2, 0], [null, 2, 1]] as $n => [$keepPlace, $next, $warnings]) {
-            $site = $app(['nodes' => $broker->address, 'keep_place' => $keepPlace]);
-            $log = $site->instance('log', new Lines());
-            $queue = $site->make('queue')->connection();
-            $ids = array_map(fn (): string => $queue->pushOn("q$n", new Call()), range(0, 2));
-            array_map(fn () => $work($release, "q$n", new WorkerOptions(maxTries: 0)), range(1, 2));
-            Check::same([$ids[$next], $warnings], [$queue->pop("q$n")->getJobId(), count($log->messages)]);
         }
     },
 
@@ -243,18 +230,6 @@ return [
         Check::same(0, $broker->do('QLEN', 'default'));
     },
 
-    'with ack_on_return, a lost job continues its chain' => function () use ($app, $with, $work): void {
-        [$broker] = $with('default', 'RETRY', 3);
-        $queue = $app(['nodes' => $broker->address, 'ack_on_return' => true])->make('queue')->connection();
-        $id = $queue->push((new Call())->chain([new Call()]));
-        $work(function (Call $call) use ($broker, $id): void {
-            $broker->do('DELJOB', $id);
-            Check::until('the loss is known', $call->job->isLost(...));
-        });
-        Check::same(1, $broker->do('QLEN', 'default'));
-        Check::same(true, str_contains($broker->do('INFO', 'all'), 'cmdstat_ackjob'));
-    },
-
     'under a rate, a worker waits at the broker instead of sleeping' => function () use ($with, $work): void {
         [$broker, $queue] = $with('high', 'RATE', 10, 1);
         $queue->bulk([new Call(), new Call(), new Call()], '', 'high');
@@ -296,18 +271,5 @@ return [
         }, log: new Lines());
         $worker->run();
         Check::same('a++ after 1', $client->wait($id)->reason);
-    },
-
-    'an old node gets the plain form, with one warning' => function (): void {
-        $node = new Scripted([
-            '/WITHKICKS/' => "-ERR syntax error: 'WITHKICKS'",
-            '/^GETJOB/' => "*1\r\n*7\r\n+q\r\n+id0\r\n+x\r\n+token\r\n:7\r\n+tries\r\n:0",
-            '/FAILED/' => '-BADID Invalid Job ID format.',
-            '/^ACKJOB/' => ':1',
-        ]);
-        $consumer = new Disqo\Consumer(new Client([$node->address], log: $log = new Lines()), new Disqo\Log($log));
-        array_map(fn (string $reason) => $consumer->fail($consumer->next(['q'], 0), $reason), ['a', 'b']);
-        $options = array_values(preg_filter('/^ACKJOB id0:7 ?/', '', $node->commands->lines()));
-        Check::same([['FAILED a', '', 'FAILED b', ''], 1], [$options, count($log->messages)]);
     },
 ];

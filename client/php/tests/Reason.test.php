@@ -6,15 +6,11 @@ declare(strict_types=1);
 
 use Disqo\Bury;
 use Disqo\Client;
-use Disqo\Consumer;
 use Disqo\Fail;
-use Disqo\Failure;
-use Disqo\Log;
 use Disqo\Reason;
 use Disqo\Retry;
 use Disqo\Tests\Broker;
 use Disqo\Tests\Check;
-use Disqo\Tests\Scripted;
 use Disqo\Worker;
 use Psr\Log\NullLogger;
 
@@ -52,18 +48,5 @@ return [
         $reason = Reason::of('no', $deep(500, 'secret', new RangeException('root')));
         Check::same(true, str_contains($reason, "  ...\nCaused by: root\n  RangeException at "));
         Check::same(false, str_contains($reason, 'secret'));
-    },
-
-    'an old node gets the beginning' => function (): void {
-        foreach (['NACK', 'BURY'] as $command) {
-            $node = new Scripted([
-                '/^GETJOB/' => "*1\r\n*7\r\n+q\r\n+id0\r\n+x\r\n+tries\r\n:0\r\n+token\r\n:7",
-                '/REASON .{513}/s' => '-ERR REASON of 903 bytes exceeds 512',
-                "/^$command/" => ':1',
-            ]);
-            $consumer = new Consumer(new Client([$node->address]), new Log(null));
-            $consumer->finish($consumer->next(['q'], 0), $command, ...Failure::reason('no ' . str_repeat('€', 300)));
-            Check::same(true, in_array("$command id0:7 REASON no " . str_repeat('€', 169), $node->commands->lines(), true));
-        }
     },
 ];

@@ -68,9 +68,9 @@ return [
     },
 
     'a job is acknowledged if its result is refused' => function (): void {
-        foreach (['BADID Invalid Job ID format.', 'OOM no room'] as $error) {
+        foreach (['ERR too large', 'OOM no room'] as $error) {
             $node = new Scripted([
-                '/^GETJOB/' => "*1\r\n*7\r\n+q\r\n+id0\r\n+x\r\n+tries\r\n:0\r\n+token\r\n:7",
+                '/^GETJOB/' => "*1\r\n*9\r\n+q\r\n+id0\r\n+x\r\n+tries\r\n:0\r\n+token\r\n:7\r\n+kicks\r\n:0",
                 '/RESULT/' => "-$error",
                 '/^ACKJOB/' => ':1',
             ]);
@@ -94,9 +94,6 @@ return [
         $broker->do('DELJOB', $id);
         Check::same([Outcome::GONE, null, null], $fields($client->wait($id)));
         Check::same('BADID', Check::throws(Refused::class, fn () => $client->wait('x'))->class());
-        $old = new Scripted(['/^WAITJOB/' => "-ERR wrong number of arguments for 'waitjob' command"]);
-        $error = Check::throws(Refused::class, fn () => (new Client([$old->address]))->wait($id));
-        Check::same(true, str_contains($error->getMessage(), 'version 0.2'));
         $broker->stop();
         Check::throws(Unreachable::class, fn () => (new Client([$broker->address], log: new Lines()))->wait($id, 0.01));
     },

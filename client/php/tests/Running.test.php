@@ -29,7 +29,7 @@ $doOne = function (Client $client, Closure $handle, mixed ...$options): array {
     return [$error, $log->messages];
 };
 $hang = fn () => Check::until('the handler is stopped', fn (): bool => false);
-$delivery = "*1\r\n*7\r\n+q\r\n+id1\r\n+x\r\n+token\r\n:7\r\n+tries\r\n:0";
+$delivery = "*1\r\n*9\r\n+q\r\n+id1\r\n+x\r\n+token\r\n:7\r\n+tries\r\n:0\r\n+kicks\r\n:0";
 $overdue = 'the handler exceeded its time limit of 1 s';
 
 return [
@@ -101,19 +101,6 @@ return [
         $consumer->next(['q'], 0);
         Check::until('the next job is renewed', fn (): bool => $sent('id3') !== []);
         Check::same('WORKING id3:7', $sent('id3')[0]);
-    },
-
-    'an old node renews without the progress' => function () use ($delivery): void {
-        $node = new Scripted([
-            '/^GETJOB/' => $delivery,
-            '/PROGRESS/' => "-ERR wrong number of arguments for 'working' command",
-            '/^WORKING/' => ':300',
-        ]);
-        $job = ($consumer = new Consumer(new Client([$node->address]), new Log(null)))->next(['q'], 0);
-        $job->progress('42%');
-        $pattern = '/PROGRESS 42%\n(.*\n)*WORKING id1:7\n/';
-        Check::until('it is renewed', fn (): bool => preg_match($pattern, file_get_contents($node->commands->file)) === 1);
-        Check::same(false, $job->isLost());
     },
 
     'a cancelled job does not return, and is no error' => function () use ($doOne): void {

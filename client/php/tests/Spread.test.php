@@ -98,7 +98,7 @@ return [
         do {
             $client = $spreading([$nodes[0]->address], name: 'mover');
         } while ($nodeOf($client) !== $own);
-        $hold = fn (): string => $client->hold(['GETJOB', 'TIMEOUT', 60_000, 'HELD', 'FROM', 'q'], 90)[0][1];
+        $hold = fn (): string => $client->fetch(['GETJOB', 'TIMEOUT', 60_000, 'HELD', 'FROM', 'q'], 90, held: true)[0][1];
         $nodes[2]->stop();
         $first = $client->add('q', 'a');
         Check::same($first, $hold());

@@ -76,6 +76,7 @@ return [
 
     'a job that fails, or ends the process, waits longer with each try' => function () use ($start): void {
         [$broker] = Broker::cluster(1);
+        $broker->do('CONFIG', 'SET', 'default-backoff', 'no'); // so the worker must choose the delay
         [$client, $record] = [new Client([$broker->address]), new Record()];
         $waits = [];
         foreach (['error' => [8, 2], 'fail often' => [20, 5], 'fatal' => [9, 4]] as $body => [$tries, $minutes]) {
@@ -127,16 +128,6 @@ return [
         $consumer->finish($job, 'ACKJOB');
         $broker->start();
         Check::same([null, null], [$consumer->next(['q'], 0), $broker->show($id, 'state')]);
-    },
-
-    'a node of version 0.2 is asked without WITHTRIES' => function (): void {
-        $node = new Scripted([
-            '/WITHTRIES/' => "-ERR syntax error: 'WITHTRIES', did you mean 'WITHTOKEN'?",
-            '/^GETJOB/' => "*1\r\n*9\r\n+q\r\n+id0\r\n+x\r\n+nacks\r\n:2\r\n+additional-deliveries\r\n:5\r\n+token\r\n:7",
-        ]);
-        $consumer = new Consumer(new Client([$node->address]), new Log(null));
-        Check::same([2, 7], [$consumer->next(['q'], 0)->tries, $consumer->next(['q'], 0)->token]);
-        Check::same(1, count(preg_grep('/WITHTRIES/', $node->commands->lines())));
     },
 
     'a node that is short of something is passed over' => function (): void {
@@ -224,7 +215,7 @@ return [
 
     'a killed worker: the NACK of its held job leaves the broker time to count the crash' => function (): void {
         $id = 'D-00000000-AAAAAAAAAAAAAAAAAAAAAAAA-05a1';
-        $job = "*1\r\n*7\r\n+q\r\n+$id\r\n+sleep 600\r\n+tries\r\n:0\r\n+token\r\n:7";
+        $job = "*1\r\n*9\r\n+q\r\n+$id\r\n+sleep 600\r\n+tries\r\n:0\r\n+token\r\n:7\r\n+kicks\r\n:0";
         $node = new Scripted(['/^GETJOB/' => $job, '/^WORKING/' => ':600', '/^NACK/' => ':1']);
         [$record, $log] = [new Record(), new Record()];
         $worker = Process::php('worker.php', $log->file, $node->address, 'q', $record->file, '60', 'held');
@@ -292,20 +283,11 @@ return [
         $consumer->finish($job, 'ACKJOB');
     }),
 
-    'ackOnReturn acknowledges a lost job, but not the delivery of another worker' => function (): void {
-        foreach ([false, true] as $ackOnReturn) {
-            [$broker] = Broker::cluster(1);
-            $client = new Client([$broker->address]);
-            $id = $client->add('q', 'x', retry: 3);
-            $handle = function (Job $job) use ($broker): void {
-                $broker->do('NACK', $job->id);
-                $broker->do('GETJOB', 'WITHTOKEN', 'FROM', 'q');
-                Check::until('the loss is known', $job->isLost(...));
-                posix_kill(getmypid(), SIGTERM);
-            };
-            (new Worker($client, ['q'], $handle, log: new NullLogger(), ackOnReturn: $ackOnReturn))->run();
-            Check::same($ackOnReturn, str_contains($broker->do('INFO', 'all'), 'cmdstat_ackjob'));
-            Check::same('x', $broker->show($id, 'body'));
+    'ackOnReturn is refused, by name and by position' => function (): void {
+        $first = [new Client(), ['q'], fn () => null, 30, null, null, false, false];
+        Check::throws(Error::class, fn () => new Worker(...$first, ackOnReturn: true));
+        foreach ([[true], [1], [false, 60]] as $rest) {
+            Check::throws(InvalidArgumentException::class, fn () => new Worker(...$first, ...$rest));
         }
     },
 
@@ -363,7 +345,7 @@ return [
     'a stopping worker runs a job with RETRY 0, and gives any other job back' => function (): void {
         foreach (['id0' => ['ACKJOB id0'], 'id1' => ['NACK id1:7 FREE']] as $id => $reports) {
             $node = new Scripted([
-                '/^GETJOB/' => "*1\r\n*7\r\n+q\r\n+$id\r\n+x\r\n+tries\r\n:0\r\n+token\r\n:7",
+                '/^GETJOB/' => "*1\r\n*9\r\n+q\r\n+$id\r\n+x\r\n+tries\r\n:0\r\n+token\r\n:7\r\n+kicks\r\n:0",
                 '/^(ACKJOB|NACK)/' => ':1',
             ]);
             $log = new class () extends NullLogger { // it hears of the first address while GETJOB is under way
@@ -382,14 +364,14 @@ return [
         [$broker] = Broker::cluster(1);
         $id = $broker->do('ADDJOB', 'q', 'x', 0);
         $code = 'require $argv[1]; $c = new Disqo\Consumer(new Disqo\Client([$argv[2]]), new Disqo\Log(null));'
-            . '$c->completeWithNext($c->next(["q"], 600)); $c->next(["q"], 600);';
+            . '$c->complete($c->next(["q"], 600)); $c->next(["q"], 600);';
         $command = [PHP_BINARY, '-r', $code, dirname(__DIR__) . '/vendor/autoload.php', $broker->address];
         $worker = new Process($command, "$broker->folder/workers");
         Check::until('the job is done', $gone($broker, $id));
     },
 
     'a refused acknowledgement is repeated, and costs neither a job nor a second run' => function (): void {
-        $job = fn (string $id): string => "*1\r\n*7\r\n+q\r\n+$id\r\n+x\r\n+tries\r\n:0\r\n+token\r\n:7";
+        $job = fn (string $id): string => "*1\r\n*9\r\n+q\r\n+$id\r\n+x\r\n+tries\r\n:0\r\n+token\r\n:7\r\n+kicks\r\n:0";
         $node = new Scripted([
             '/^GETJOB/' => array_map($job, ['a1', 'b1', 'b1', 'c1']),
             '/^ACKJOB/' => ['-TRYAGAIN busy', ':1', '-TRYAGAIN busy', ':1'],

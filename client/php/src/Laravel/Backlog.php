@@ -17,6 +17,8 @@ use WeakReference;
 /**
  * Follow-ups for which the broker has no place at all. They exist only in this process, which tries them between jobs,
  * and waits for them before it ends.
+ *
+ * @internal
  */
 final class Backlog
 {

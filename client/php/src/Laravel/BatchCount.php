@@ -7,7 +7,11 @@ namespace Disqo\Laravel;
 use Illuminate\Bus\BatchRepository;
 use Illuminate\Bus\DatabaseBatchRepository;
 
-/** The number of jobs for which a batch still waits. Laravel calls then() and finally() only when it reaches 0. */
+/**
+ * The number of jobs for which a batch still waits. Laravel calls then() and finally() only when it reaches 0.
+ *
+ * @internal
+ */
 final class BatchCount
 {
     /** Makes a job pending again that was counted as done, so that its next run calls the callbacks again. */

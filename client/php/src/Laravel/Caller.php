@@ -15,6 +15,8 @@ use Throwable;
 /**
  * Finds out why Laravel calls the driver. Its contract for drivers does not say, and no event does in all versions, so
  * this class reads the call stack. An unknown caller gets the plain behavior of push(), pop() and release().
+ *
+ * @internal
  */
 final class Caller
 {

@@ -21,6 +21,8 @@ use Throwable;
  * A job that has done its work is not acknowledged then. It goes back with the follow-ups in its payload, which even a
  * paused queue accepts. Whichever worker gets such a carrier adds the follow-ups instead of running it. If the job has
  * ended already, a new job in its queue is the carrier. Only if that is refused too, the Backlog has the follow-up.
+ *
+ * @internal
  */
 final class Carrier
 {
@@ -29,7 +31,7 @@ final class Carrier
     private const SHORTEST_PAUSE = 2;
     private const LONGEST_PAUSE = 60;
 
-    /** The payload of a new carrier. An older worker has no such handler, and stores it as a failed job. */
+    /** The payload of a new carrier. */
     private const EMPTY_PAYLOAD = ['job' => self::class, 'displayName' => self::class, 'data' => []];
 
     public readonly Backlog $backlog;

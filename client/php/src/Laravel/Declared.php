@@ -13,7 +13,11 @@ use ReflectionClass;
 use Stringable;
 use UnitEnum;
 
-/** Reads an option that a job declares with a property or a method, such as its group or its key. */
+/**
+ * Reads an option that a job declares with a property or a method, such as its group or its key.
+ *
+ * @internal
+ */
 final class Declared
 {
     /**

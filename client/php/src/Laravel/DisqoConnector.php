@@ -12,16 +12,30 @@ use InvalidArgumentException;
 use Psr\Log\LoggerInterface;
 use SensitiveParameter;
 
-/** Creates the queue from its settings: see config.php. */
+/**
+ * Creates the queue from its settings: see config.php.
+ *
+ * @internal
+ */
 final class DisqoConnector implements ConnectorInterface
 {
     /** Seconds that block_for 0 waits. Redis waits forever, and its worker cannot be stopped meanwhile. */
     private const LONGEST_BLOCK = 60.0;
 
-    /** What to do about the settings of Laravel's Redis driver that have no effect. */
+    /**
+     * Settings that are refused, unless they have this value. That was their default, so an application has it without
+     * having asked for anything if it has cached its configuration, or copied config.php. Other unknown settings get
+     * only a warning, because other packages put their own into a connection.
+     */
+    private const REMOVED = ['keep_place' => null, 'ack_on_return' => false];
+    private const REMOVE = 'delete it from config/queue.php, and renew the cached configuration';
+
+    /** What to do about the settings that have no effect. The first two are of Laravel's Redis driver. */
     private const ADVICE = [
         'connection' => 'set nodes, user, password, tls, prefix and database instead',
         'migration_batch_size' => 'the broker queues delayed jobs by itself',
+        'keep_place' => self::REMOVE,
+        'ack_on_return' => self::REMOVE,
     ];
 
     /** @param array<string, mixed> $redis the section "redis" of config/database.php */
@@ -35,15 +49,17 @@ final class DisqoConnector implements ConnectorInterface
         $defaults = require __DIR__ . '/config.php';
         $defaults = array_replace($defaults, self::emptyOnes($defaults));
         $config = array_diff_key($config, self::emptyOnes($config)) + $defaults;
+        foreach (self::REMOVED as $name => $harmless) {
+            if (($config[$name] ?? $harmless) !== $harmless) {
+                throw new InvalidArgumentException("disqo: there is no setting $name: " . self::REMOVE);
+            }
+        }
         $log = new Log($this->log);
         foreach (array_keys(array_diff_key($config, $defaults)) as $name) {
             $advice = self::ADVICE[$name] ?? 'the settings are ' . implode(', ', array_keys($defaults));
             $log->warning("the setting $name of the queue connection has no effect: $advice", []);
         }
         $this->warnOfSharedQueues($config, $log);
-        if (is_numeric($config['block_for']) && (float) $config['block_for'] === 0.0 && PHP_SAPI === 'cli') {
-            $log->warning('the setting block_for 0 waits for jobs, unlike in version 0.2: set seconds, or null', []);
-        }
         $client = $this->client($config);
         $database = (int) $config['database'];
         return new DisqoQueue(
@@ -56,8 +72,6 @@ final class DisqoConnector implements ConnectorInterface
             (bool) $config['after_commit'],
             ($database === 0 ? '' : "db$database:") . $config['prefix'],
             self::keep($config['keep']),
-            isset($config['keep_place']) ? (bool) $config['keep_place'] : null,
-            (bool) ($config['ack_on_return'] ?? false),
         );
     }
 
@@ -111,7 +125,7 @@ final class DisqoConnector implements ConnectorInterface
 
     /**
      * Applications that Redis keeps apart would run each other's jobs. Their prefix and database cannot simply be
-     * adopted: that would rename the queues in which version 0.2 has left jobs. Web requests do not repeat the warning.
+     * adopted: that would rename queues that have jobs. Web requests do not repeat the warning.
      *
      * @param array<string, mixed> $config
      */

@@ -59,22 +59,21 @@ final class DisqoJob extends Job implements JobContract
     private ?string $batchId = null;
 
     /**
-     * @param ?string $queue the name that the worker asked for; by default the name in the broker
-     * @param ?Releaser $releaser without one, release() is always a NACK
-     * @param ?Carrier $carrier by default the job goes back instead of carrying a follow-up
+     * @internal
+     * @param string $queue the name that the worker asked for
      */
     public function __construct(
         Container $container,
         private readonly Consumer $consumer,
         private readonly Delivery $delivery,
         string $connectionName,
-        ?string $queue = null,
-        private readonly ?Releaser $releaser = null,
-        private readonly ?Carrier $carrier = null,
+        string $queue,
+        private readonly Releaser $releaser,
+        private readonly Carrier $carrier,
     ) {
         $this->container = $container;
         $this->connectionName = $connectionName;
-        $this->queue = $queue ?? $delivery->queue;
+        $this->queue = $queue;
         $this->payload = $payload = parent::payload();
         $this->id = is_string($payload[Releaser::FIRST_ID] ?? null) ? $payload[Releaser::FIRST_ID] : $delivery->id;
         $this->uncountedAttempts = Payload::uncountedAttempts($delivery->body, $delivery->id, $delivery->kicks);
@@ -126,7 +125,11 @@ final class DisqoJob extends Job implements JobContract
         $this->delivery->progress($text);
     }
 
-    /** Returns the job to its queue without using up an attempt. Laravel then neither fails nor continues it. */
+    /**
+     * Returns the job to its queue without using up an attempt. Laravel then neither fails nor continues it.
+     *
+     * @internal
+     */
     public function giveBack(): void
     {
         if (!$this->isDeletedOrReleased()) {
@@ -135,19 +138,28 @@ final class DisqoJob extends Job implements JobContract
         }
     }
 
-    /** Like giveBack(), for a running job whose next step a full broker has refused. */
+    /**
+     * Like giveBack(), for a running job whose next step a full broker has refused.
+     *
+     * @internal
+     */
     public function waitForRoom(): void
     {
         $this->goBack(isCounted: Caller::isBatchCallback());
         $this->consumer->waitForRoom($this->delivery);
     }
 
+    /** @internal */
     public function wentBack(): bool
     {
         return $this->wentBack;
     }
 
-    /** Takes a follow-up that cannot be added now. */
+    /**
+     * Takes a follow-up that cannot be added now.
+     *
+     * @internal
+     */
     public function carry(Step $step): void
     {
         $this->carried[] = $step;
@@ -156,7 +168,11 @@ final class DisqoJob extends Job implements JobContract
         }
     }
 
-    /** Returns the UNIQUE key of a follow-up. Another delivery of this job gets the same keys for the same steps. */
+    /**
+     * Returns the UNIQUE key of a follow-up. Another delivery of this job gets the same keys for the same steps.
+     *
+     * @internal
+     */
     public function keyOfStep(string $step): string
     {
         $hash = substr(hash('sha256', $this->delivery->body . $step), 0, 32); // release() changes the body
@@ -196,7 +212,7 @@ final class DisqoJob extends Job implements JobContract
             $this->releaser->giveUp($this->delivery, $this->limit, (string) $this->reason());
         } elseif ($this->hasFailed()) {
             $this->consumer->fail($this->delivery, $this->reason() ?? 'the job has called fail()');
-        } elseif ($this->delivery->sawLoss() && !$this->consumer->ackOnReturn) {
+        } elseif ($this->delivery->sawLoss()) {
             $this->consumer->finish($this->delivery, 'NACK', 'FREE');
         } else {
             Timeout::pausedDuring($this->complete(...));
@@ -205,7 +221,11 @@ final class DisqoJob extends Job implements JobContract
         $this->passOnCarried();
     }
 
-    /** Returns the key of the job's group, or null. */
+    /**
+     * Returns the key of the job's group, or null.
+     *
+     * @internal
+     */
     public function messageGroup(): ?string
     {
         return Groups::ofPayload($this->delivery->body);
@@ -243,11 +263,6 @@ final class DisqoJob extends Job implements JobContract
         }
         parent::release($delay);
         $seconds = max((int) $this->secondsUntil($delay), $this->attempts() < self::SLOW_ATTEMPT ? 0 : 1);
-        if ($this->releaser === null) {
-            $this->consumer->finish($this->delivery, 'NACK', 'DELAY', $seconds);
-            $this->freeError();
-            return;
-        }
         $bounded = $this->retryUntil() || ($this->maxTries() ?? Caller::tries() ?? 1) > 0;
         $terms = [$this->attempts(), $seconds, $this->isDeleted(), $this->reason(), $bounded];
         Timeout::pausedDuring(fn () => $this->releaser->release($this->delivery, ...$terms));
@@ -285,9 +300,8 @@ final class DisqoJob extends Job implements JobContract
         } catch (Throwable $e) {
             throw $this->error = $e;
         } finally {
-            $done = $this->consumer->ackOnReturn && $this->error === null;
             $failsAfterItsEnd = $this->error !== null && $this->consumer->isGone($this->delivery);
-            if ($failsAfterItsEnd || ($this->delivery->sawLoss() && !$done)) {
+            if ($failsAfterItsEnd || $this->delivery->sawLoss()) {
                 $this->giveBack();
             }
             $this->freeError();
@@ -307,7 +321,7 @@ final class DisqoJob extends Job implements JobContract
     {
         if ($this->carried === []) {
             $this->consumer->finish($this->delivery, 'ACKJOB');
-        } elseif (!$this->carrier?->load($this->delivery, $this->carried)) {
+        } elseif (!$this->carrier->load($this->delivery, $this->carried)) {
             $this->goBack(isCounted: true);
             $this->consumer->waitForRoom($this->delivery);
         }
@@ -318,7 +332,7 @@ final class DisqoJob extends Job implements JobContract
     private function passOnCarried(): void
     {
         while (($step = array_shift($this->carried)) !== null) {
-            $this->carrier?->adopt($this->delivery, $step);
+            $this->carrier->adopt($this->delivery, $step);
         }
     }
 
@@ -336,7 +350,7 @@ final class DisqoJob extends Job implements JobContract
     private function reachesLimit(): bool
     {
         if (!$this->limitIsKnown && !$this->isDeletedOrReleased()) {
-            $this->limit = $this->releaser?->limitReachedBy($this->delivery);
+            $this->limit = $this->releaser->limitReachedBy($this->delivery);
             $this->limitIsKnown = true;
         }
         return $this->limit !== null;

@@ -36,13 +36,12 @@ final class DisqoQueue extends Queue implements QueueContract, ClearableQueue
     private array $asked = [];
 
     /**
+     * @internal
      * @param ?int $retryAfter seconds until another worker gets a job if its worker was lost; null: see Terms
      * @param float $blockFor seconds that pop() waits for a job of the first queue; 0: not at all
      * @param ?int $ttl seconds that a job is kept after it was due; null: see Terms
      * @param string $prefix comes before the name of each queue in the broker
      * @param int $keep seconds that the broker keeps a job after its end; 0: as the queue says
-     * @param ?bool $keepPlace see Releaser
-     * @param bool $ackOnReturn see Consumer
      */
     public function __construct(
         private readonly Client $client,
@@ -52,18 +51,16 @@ final class DisqoQueue extends Queue implements QueueContract, ClearableQueue
         float $blockFor,
         ?int $ttl,
         bool $afterCommit,
-        private readonly string $prefix = '',
-        int $keep = 0,
-        ?bool $keepPlace = null,
-        bool $ackOnReturn = false,
+        private readonly string $prefix,
+        int $keep,
     ) {
         $this->dispatchAfterCommit = $afterCommit;
         $this->terms = new Terms($client, $retryAfter, $ttl, $keep);
-        $this->consumer = new Consumer($client, $log, waits: Caller::workerGoesOn(...), ackOnReturn: $ackOnReturn);
+        $this->consumer = new Consumer($client, $log, waits: Caller::workerGoesOn(...));
         $this->followUp = new FollowUp($client, $this->terms, $log);
         $this->carrier = new Carrier($client, $this->consumer, $this->terms, $log);
         $this->poller = new Poller($client, $this->consumer, $blockFor, $this->carrier);
-        $this->releaser = new Releaser($client, $this->consumer, $this->terms, $log, $keepPlace, $this->carrier);
+        $this->releaser = new Releaser($client, $this->consumer, $this->terms, $log, $this->carrier);
         $this->inspector = new Inspector($client, $prefix);
     }
 
@@ -133,7 +130,11 @@ final class DisqoQueue extends Queue implements QueueContract, ClearableQueue
         return $this->client->progress($id);
     }
 
-    /** Tries once to add a follow-up that the Carrier of another connection has kept. */
+    /**
+     * Tries once to add a follow-up that the Carrier of another connection has kept.
+     *
+     * @internal
+     */
     public function addStep(Step $step): string
     {
         return $step->add($this->client, $this->terms);

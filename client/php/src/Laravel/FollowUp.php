@@ -12,7 +12,11 @@ use Disqo\DisqoException;
 use Disqo\Log;
 use Disqo\Remedy;
 
-/** Adds a job that continues accepted work, such as the next step of a chain: through an outage, and only once. */
+/**
+ * Adds a job that continues accepted work, such as the next step of a chain: through an outage, and only once.
+ *
+ * @internal
+ */
 final class FollowUp
 {
     /** Seconds for which steps are repeated once the broker is full. Then running jobs go back without a wait. */
@@ -43,8 +47,8 @@ final class FollowUp
         string $payload,
         int $delay,
         string $step,
-        ?string $connection = null,
-        ?Key $key = null,
+        ?string $connection,
+        ?Key $key,
     ): string {
         $running = Caller::runningJob();
         $given = $key !== null && $this->keeps($key, $queue, $running) ? $key->name : null;

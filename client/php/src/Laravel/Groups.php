@@ -4,7 +4,11 @@ declare(strict_types=1);
 
 namespace Disqo\Laravel;
 
-/** Finds the group of a job. The payload has it, so that it outlasts a release and queue:retry. */
+/**
+ * Finds the group of a job. The payload has it, so that it outlasts a release and queue:retry.
+ *
+ * @internal
+ */
 final class Groups
 {
     /** The field of the payload. */

@@ -9,7 +9,11 @@ use Disqo\Client;
 use Illuminate\Queue\Jobs\InspectedJob;
 use Illuminate\Support\Collection;
 
-/** Lists and counts jobs for pendingJobs(), totalSize() and their relatives, which Laravel has from version 13 on. */
+/**
+ * Lists and counts jobs for pendingJobs(), totalSize() and their relatives, which Laravel has from version 13 on.
+ *
+ * @internal
+ */
 final class Inspector
 {
     /** The states of Laravel. If the copies of a job disagree, the lower one is right: that node has the job. */

@@ -10,7 +10,11 @@ use InvalidArgumentException;
 /** The UNIQUE key that an application gives a job, with the property or method disqoKey. */
 final class Key
 {
-    /** The field of the payload. Only a dispatch applies it, so queue:retry neither is dropped nor replaces a job. */
+    /**
+     * The field of the payload. Only a dispatch applies it, so queue:retry neither is dropped nor replaces a job.
+     *
+     * @internal
+     */
     public const FIELD = 'disqoKey';
 
     public readonly string $name;
@@ -34,6 +38,7 @@ final class Key
         }
     }
 
+    /** @internal */
     public static function ofJob(mixed $job): ?self
     {
         if ($job instanceof SendQueuedNotifications && isset($job->notification->disqoKey)) {
@@ -52,13 +57,17 @@ final class Key
         return $key->name === '' ? null : $key;
     }
 
+    /** @internal */
     public static function ofPayload(string $payload): ?self
     {
         $key = str_contains($payload, self::FIELD) ? json_decode($payload, true)[self::FIELD] ?? null : null;
         return isset($key['name']) ? new self($key['name'], $key['replace'] ?? false, $key['maxDelay'] ?? null) : null;
     }
 
-    /** @return array<string, string|bool|int|null> options of Client::add() */
+    /**
+     * @internal
+     * @return array<string, string|bool|int|null> options of Client::add()
+     */
     public function options(): array
     {
         return ['unique' => $this->name, 'replace' => $this->replace, 'maxDelay' => $this->maxDelay];

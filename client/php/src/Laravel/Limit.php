@@ -7,7 +7,11 @@ namespace Disqo\Laravel;
 use Disqo\Client;
 use Disqo\Job;
 
-/** The MAXTRIES that a job has reached. */
+/**
+ * The MAXTRIES that a job has reached.
+ *
+ * @internal
+ */
 final class Limit
 {
     /** @param bool $certain false if it is that of the queue, which may have changed since the job was added */

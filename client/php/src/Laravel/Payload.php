@@ -12,6 +12,8 @@ use stdClass;
  *
  * The attempts of a job are the broker's tries, plus the field "attempts". That has those which the broker has not
  * counted: releases without an error, and the attempts of a job that this one replaces.
+ *
+ * @internal
  */
 final class Payload
 {

@@ -22,6 +22,8 @@ use Illuminate\Queue\WorkerOptions;
  *
  * Under a rate, a queue looks empty between any two jobs, and a worker that sleeps then would miss most of its turns.
  * So at the end of an empty round, such a worker waits at the broker for all its queues, instead of sleeping.
+ *
+ * @internal
  */
 final class Poller
 {
@@ -64,7 +66,7 @@ final class Poller
         private readonly Client $client,
         private readonly Consumer $consumer,
         private readonly float $blockFor,
-        private readonly ?Carrier $carrier = null,
+        private readonly Carrier $carrier,
     ) {
     }
 
@@ -75,7 +77,7 @@ final class Poller
      * @param ?WorkerOptions $worker at the last queue of a round. Then the job may be of any queue in $asked
      * @param list<string> $asked the queues for which the worker has asked in this round
      */
-    public function next(string $queue, ?int $index, ?WorkerOptions $worker = null, array $asked = []): ?Job
+    public function next(string $queue, ?int $index, ?WorkerOptions $worker, array $asked): ?Job
     {
         if ($this->skippedSleep !== null) {
             [$options, $sleep] = $this->skippedSleep;
@@ -144,7 +146,7 @@ final class Poller
         if ($early > 0) {
             $this->consumer->finish($job, 'NACK', 'DELAY', $early, 'FREE');
         }
-        return $early > 0 || $this->carrier?->unload($job);
+        return $early > 0 || $this->carrier->unload($job);
     }
 
     private function poll(string $queue, float $block): ?Job

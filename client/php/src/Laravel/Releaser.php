@@ -17,7 +17,9 @@ use Disqo\Retry;
  * Puts a job back into its queue, as the same job. After an error that is a failure. Otherwise the job only waits: the
  * broker counts nothing, and the payload counts the attempt.
  *
- * A node of version 0.3 can change neither a payload nor a TTL. If a job needs that, a successor replaces it.
+ * If the broker refuses the new payload or TTL that a job needs, a successor replaces the job.
+ *
+ * @internal
  */
 final class Releaser
 {
@@ -27,14 +29,12 @@ final class Releaser
     /** @var array<string, array<string, true>> the warnings that were logged, by queue */
     private array $warned = [];
 
-    /** @param ?bool $keepPlace whether a wait without a bound blocks its ORDERED group; null: no, with a warning */
     public function __construct(
         private readonly Client $client,
         private readonly Consumer $consumer,
         private readonly Terms $terms,
         private readonly Log $log,
-        private readonly ?bool $keepPlace = null,
-        private readonly ?Carrier $carrier = null,
+        private readonly Carrier $carrier,
     ) {
     }
 
@@ -43,14 +43,8 @@ final class Releaser
      * @param ?string $error why the attempt has failed; null: the job only waits
      * @param bool $bounded whether Laravel limits the attempts, so that the job cannot block its group for ever
      */
-    public function release(
-        Job $job,
-        int $attempts,
-        int $delay,
-        bool $deleted,
-        ?string $error = null,
-        bool $bounded = true,
-    ): void {
+    public function release(Job $job, int $attempts, int $delay, bool $deleted, ?string $error, bool $bounded): void
+    {
         if ($deleted) {
             $this->replace($job, $attempts, $delay, deleted: true);
             return;
@@ -62,7 +56,7 @@ final class Releaser
         $backsOff = !$waits && $delay === 0 && isset($settings['backoff']);
         $plain = new Retry($backsOff ? null : $delay, reason: $error ?? 'released');
         // Without a delay, a job would come again before those that it may be waiting for.
-        $yields = $ordered ? $waits && !$bounded && !$this->keepsPlace($job) : $delay === 0;
+        $yields = $ordered ? $waits && !$bounded : $delay === 0;
         $ttl = $this->terms->of($job->queue, $job->body, $delay)['ttl'];
         $retry = new Retry($plain->seconds, $payload, $plain->getMessage(), $waits, $yields, $ttl);
         $mayMove = !$ordered && !$job->isLost();
@@ -92,15 +86,6 @@ final class Releaser
         }
     }
 
-    private function keepsPlace(Job $job): bool
-    {
-        if ($this->keepPlace === null) {
-            $advice = 'set keep_place to true to keep the order, as in version 0.3, or to false to accept that';
-            $this->warnOnce($job, "with unlimited tries, a released job goes to the end of its group: $advice");
-        }
-        return (bool) $this->keepPlace;
-    }
-
     private function warnOnce(Job $job, string $message): void
     {
         if (!isset($this->warned[$job->queue][$message])) {
@@ -126,7 +111,7 @@ final class Releaser
             $this->consumer->replace($job, ...$this->terms->ofFollowUp($job->queue, $payload, $delay));
             return true;
         } catch (DisqoException $e) {
-            if ($deleted && $this->carrier !== null && Remedy::for($e) !== Remedy::GiveUp) {
+            if ($deleted && Remedy::for($e) !== Remedy::GiveUp) {
                 $key = [Consumer::keyOfSuccessor($job), Consumer::FOLLOW_UP_KEY_TIME];
                 $this->carrier->adopt($job, new Step(null, $job->queue, $payload, time(), $delay, ...$key));
                 return true;

@@ -6,7 +6,11 @@ namespace Disqo\Laravel;
 
 use Disqo\Client;
 
-/** A follow-up that has not been added yet. Its properties are stored in the payload of a Carrier. */
+/**
+ * A follow-up that has not been added yet. Its properties are stored in the payload of a Carrier.
+ *
+ * @internal
+ */
 final class Step
 {
     /**

@@ -6,7 +6,11 @@ namespace Disqo\Laravel;
 
 use Disqo\Client;
 
-/** The options with which a connection adds jobs. Its own settings come first, then those of the queue (QSET). */
+/**
+ * The options with which a connection adds jobs. Its own settings come first, then those of the queue (QSET).
+ *
+ * @internal
+ */
 final class Terms
 {
     /** Seconds, if neither the connection nor the queue has a value. */
@@ -24,7 +28,7 @@ final class Terms
         private readonly Client $client,
         private readonly ?int $retryAfter,
         private readonly ?int $ttl,
-        private readonly int $keep = 0,
+        private readonly int $keep,
     ) {
     }
 

@@ -6,7 +6,11 @@ namespace Disqo\Laravel;
 
 use Closure;
 
-/** The worker's --timeout, which is an alarm. */
+/**
+ * The worker's --timeout, which is an alarm.
+ *
+ * @internal
+ */
 final class Timeout
 {
     /** Stops the clock during a wait for the broker, so that an outage does not fail a job that has done its work. */

@@ -19,7 +19,5 @@ return [
     'block_for' => null, // seconds that a worker waits for a job of its first queue, before it looks at the others
     'ttl' => null, // seconds that a job is kept after it was due or its retryUntil; null: the queue's TTL, or no limit
     'keep' => env('DISQO_KEEP'), // seconds that the broker keeps a finished job, as history; null: the queue's KEEP
-    'keep_place' => null, // whether release() with unlimited tries blocks an ORDERED group; null: no, with a warning
-    'ack_on_return' => false, // whether a job is done even if it returns after isLost() was true, as in version 0.4
     'after_commit' => false,
 ];
