@@ -42,8 +42,8 @@ func (c *Cluster) RejectedBy() (list []string) {
 
 // noteContact stores whether a configured address has accepted the connection, but not this node. The caller holds c.mu.
 func (c *Cluster) noteContact(addr netip.AddrPort, err error) {
-	var op *net.OpError
-	nobodyListens := errors.As(err, &op) && op.Op == "dial"
+	op, ok := errors.AsType[*net.OpError](err)
+	nobodyListens := ok && op.Op == "dial"
 	if err == nil || nobodyListens {
 		delete(c.rejectedBy, addr)
 	} else {

@@ -128,15 +128,15 @@ func parseMember(line string) (Member, error) {
 	}
 	m := Member{ID: f[0]}
 	addr, bus, hasBus := strings.Cut(f[1], "@")
-	i := strings.LastIndexByte(addr, ':')
-	if i < 0 {
+	host, portText, hasPort := strings.CutLast(addr, ":")
+	if !hasPort {
 		return Member{}, errNotNode
 	}
-	m.Host = addr[:i]
+	m.Host = host
 	if _, err := netip.ParseAddr(m.Host); m.Host != "" && err != nil {
 		return Member{}, errNotNode
 	}
-	port, err := strconv.ParseUint(addr[i+1:], 10, 16)
+	port, err := strconv.ParseUint(portText, 10, 16)
 	if err != nil {
 		return Member{}, errNotNode
 	}

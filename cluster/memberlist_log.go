@@ -64,8 +64,8 @@ func (b memberlistLog) Write(line []byte) (int, error) {
 
 func (b memberlistLog) emit(level slog.Level, text string) {
 	host := ""
-	if i := strings.LastIndex(text, "from="); i >= 0 { // the last one: an unknown host may control the text before it
-		host, _, _ = strings.Cut(text[i+len("from="):], " ")
+	if _, from, ok := strings.CutLast(text, "from="); ok { // the last one: an unknown host may control the text before it
+		host, _, _ = strings.Cut(from, " ")
 		host = host[:max(0, strings.LastIndexByte(host, ':'))]
 	}
 	for _, e := range userMistakes {

@@ -24,10 +24,10 @@ func parseTarget(s string) (target, error) {
 		return t, nil
 	}
 	addr, bus, hasBus := strings.Cut(s, "@")
-	i := strings.LastIndexByte(addr, ':')
-	if i >= 0 {
-		t.host = strings.TrimSuffix(strings.TrimPrefix(addr[:i], "["), "]")
-		port, err := strconv.ParseUint(addr[i+1:], 10, 16)
+	host, portText, hasPort := strings.CutLast(addr, ":")
+	if hasPort {
+		t.host = strings.TrimSuffix(strings.TrimPrefix(host, "["), "]")
+		port, err := strconv.ParseUint(portText, 10, 16)
 		if err != nil {
 			return target{}, fmt.Errorf("%.80q is not host[:port[@busport]]", s)
 		}

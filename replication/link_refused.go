@@ -44,8 +44,8 @@ func (p *peer) isHangUp(err error) bool {
 
 // isUnreachable reports whether the error of a dial says that the peer's machine has not answered.
 func isUnreachable(err error) bool {
-	var op *net.OpError
-	return errors.As(err, &op) && op.Op == "dial" && !errno.Is(err, syscall.ECONNREFUSED, syscall.ECONNRESET)
+	op, ok := errors.AsType[*net.OpError](err)
+	return ok && op.Op == "dial" && !errno.Is(err, syscall.ECONNREFUSED, syscall.ECONNRESET)
 }
 
 // recordEnd notes why a link in either direction has ended; see LinkState.ClosedAt. A process that has not read everything resets the link,

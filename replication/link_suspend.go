@@ -56,8 +56,8 @@ func (l *Links) refusal() error {
 
 // recordSuspension takes back the answers that a peer gave when it did not work any more. err is that of a dial.
 func (p *peer) recordSuspension(err error) {
-	var reason closeError
-	if !errors.As(err, &reason) {
+	reason, ok := errors.AsType[closeError](err)
+	if !ok {
 		return
 	}
 	var ms uint32
