@@ -1,19 +1,18 @@
 package config
 
 import (
-	"encoding/binary"
 	"errors"
 	"fmt"
 	"strings"
 	"unicode"
-	"unicode/utf16"
 	"unicode/utf8"
+
+	encoding "golang.org/x/text/encoding/unicode"
+	"golang.org/x/text/transform"
 )
 
 // This file reads text that comes from editors, word processors and web pages. If the meaning is clear, the text is
 // accepted. Otherwise an error names the character.
-
-const byteOrderMark = "\ufeff"
 
 // lineEnds converts the line ends of Windows, old Macs, mainframes and word processors.
 var lineEnds = strings.NewReplacer("\r\n", "\n", "\r", "\n", "\u0085", "\n", "\u2028", "\n", "\u2029", "\n")
@@ -28,48 +27,15 @@ const dashMessage = "begins with a typographic dash: type --%s"
 
 var (
 	errNotUTF8     = errors.New(`is not UTF-8 text: save the file as UTF-8, or write the bytes that are meant as "\xHH"`)
+	errZeroByte    = errors.New(`has the invisible character U+0000: save the file as UTF-8, or write "\x00" if it is meant`)
 	errTypographic = errors.New(`has typographic quotes: type " or ' instead`)
 )
 
-// decode returns the text of a UTF-8 or UTF-16 file, without byte order mark and with \n as line end. Invalid UTF-8
-// stays as it is; later it is an error, except in comments.
+// decode returns the text of a file, without byte order mark and with \n as line end. The file is UTF-8, unless its mark says
+// UTF-16. Invalid UTF-8 stays as it is, and invalid UTF-16 becomes U+FFFD. checkWord refuses both, so only comments can have them.
 func decode(raw []byte) string {
-	text := string(raw)
-	if order := utf16Order(raw); order != nil {
-		units := make([]uint16, len(raw)/2)
-		for i := range units {
-			units[i] = order.Uint16(raw[2*i:])
-		}
-		text = string(utf16.Decode(units))
-		if len(raw)%2 != 0 {
-			text += string(utf8.RuneError)
-		}
-	}
-	return lineEnds.Replace(strings.TrimPrefix(text, byteOrderMark))
-}
-
-// utf16Order returns the byte order of UTF-16 text, or nil if the text is not UTF-16. Without a byte order mark, it
-// looks at the first characters, which are ASCII in a configuration file.
-func utf16Order(raw []byte) binary.ByteOrder {
-	if len(raw) < 2 {
-		return nil
-	}
-	head := raw[:min(len(raw), 4)]
-	zeros := func(first int) bool {
-		for i, b := range head {
-			if (b == 0) != (i%2 == first) {
-				return false
-			}
-		}
-		return true
-	}
-	switch {
-	case head[0] == 0xff && head[1] == 0xfe, zeros(1):
-		return binary.LittleEndian
-	case head[0] == 0xfe && head[1] == 0xff, zeros(0):
-		return binary.BigEndian
-	}
-	return nil
+	text, _, _ := transform.Bytes(encoding.BOMOverride(transform.Nop), raw) // it has no errors
+	return lineEnds.Replace(string(text))
 }
 
 // trimLine removes white space and invisible characters at both ends of a line.
@@ -81,6 +47,9 @@ func trimLine(line string) string {
 func checkWord(raw string) error {
 	if strings.ContainsRune(raw, utf8.RuneError) {
 		return errNotUTF8
+	}
+	if strings.Contains(raw, "\x00") { // as in UTF-32, or UTF-16 without a byte order mark
+		return errZeroByte
 	}
 	if r, ok := findInvisible(raw); ok {
 		return fmt.Errorf(`has the invisible character %U: remove it, or write "%s" if it is meant`, r, escape(string(r)))

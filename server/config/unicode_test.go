@@ -10,6 +10,8 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
+const byteOrderMark = "\ufeff"
+
 // encodeUTF16 encodes text as UTF-16. It adds no byte order mark.
 func encodeUTF16(order binary.AppendByteOrder, text string) string {
 	var b []byte
@@ -26,21 +28,19 @@ func TestFilesOfEditors(t *testing.T) {
 	replaced := func(pairs ...string) string { return strings.NewReplacer(pairs...).Replace(clean) }
 	want := mustLoad(t, clean).Get()
 	for name, text := range map[string]string{
-		"byte order mark":                   byteOrderMark + clean,
-		"two files in one":                  replaced("port", byteOrderMark+"port"),
-		"UTF-16 LE":                         encodeUTF16(binary.LittleEndian, byteOrderMark+clean),
-		"UTF-16 BE":                         encodeUTF16(binary.BigEndian, byteOrderMark+clean),
-		"UTF-16 LE without byte order mark": encodeUTF16(binary.LittleEndian, clean),
-		"UTF-16 BE without byte order mark": encodeUTF16(binary.BigEndian, clean),
-		"Windows":                           replaced("\n", "\r\n"),
-		"Windows, converted twice":          replaced("\n", "\r\r\n"),
-		"old Mac":                           replaced("\n", "\r"),
-		"mainframe":                         replaced("\n", "\u0085"),
-		"line separators":                   replaced("\n", "\u2028"),
-		"no-break spaces":                   replaced("t 2", "t\u00a02", "1 :", "1\u202f\u3000:", "hz", "\u00a0hz", "20", "20\u00a0"),
-		"zero width at the ends":            replaced("port", "\u200bport", "20\n", "20\u200b\u2060\n", "# ", "\u200e# "),
-		"UTF-16 with Windows' lines":        encodeUTF16(binary.LittleEndian, byteOrderMark+replaced("\n", "\r\n")),
-		"a comment in Latin-1":              replaced("ü", "\xfc"),
+		"byte order mark":            byteOrderMark + clean,
+		"two files in one":           replaced("port", byteOrderMark+"port"),
+		"UTF-16 LE":                  encodeUTF16(binary.LittleEndian, byteOrderMark+clean),
+		"UTF-16 BE":                  encodeUTF16(binary.BigEndian, byteOrderMark+clean),
+		"Windows":                    replaced("\n", "\r\n"),
+		"Windows, converted twice":   replaced("\n", "\r\r\n"),
+		"old Mac":                    replaced("\n", "\r"),
+		"mainframe":                  replaced("\n", "\u0085"),
+		"line separators":            replaced("\n", "\u2028"),
+		"no-break spaces":            replaced("t 2", "t\u00a02", "1 :", "1\u202f\u3000:", "hz", "\u00a0hz", "20", "20\u00a0"),
+		"zero width at the ends":     replaced("port", "\u200bport", "20\n", "20\u200b\u2060\n", "# ", "\u200e# "),
+		"UTF-16 with Windows' lines": encodeUTF16(binary.LittleEndian, byteOrderMark+replaced("\n", "\r\n")),
+		"a comment in Latin-1":       replaced("ü", "\xfc"),
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -50,7 +50,7 @@ func TestFilesOfEditors(t *testing.T) {
 			require.Equal(t, want, s.Get())
 			dir := t.TempDir()
 			writeFile(t, dir, "more.conf", text)
-			s, err = Load([]string{writeFile(t, dir, "disqo.conf", encodeUTF16(binary.BigEndian, "include\u00a0more.conf"))})
+			s, err = Load([]string{writeFile(t, dir, "disqo.conf", encodeUTF16(binary.BigEndian, byteOrderMark+"include\u00a0more.conf"))})
 			require.NoError(t, err)
 			require.Equal(t, want, s.Get())
 		})
@@ -80,8 +80,27 @@ func TestTextInDoubt(t *testing.T) {
 		require.ErrorContains(t, err, want, "%q", line)
 		require.NotContains(t, err.Error(), "secret")
 	}
-	_, err := loadText(t, encodeUTF16(binary.LittleEndian, "port 7\n")+"\n")
-	require.ErrorContains(t, err, "disqo.conf:2: ", "half a character")
+}
+
+// A password is never read differently from what its file says.
+func TestEncodingsThatAreRefused(t *testing.T) {
+	t.Parallel()
+	for name, encode := range map[string]func(text string) string{
+		"UTF-16 LE without a mark": func(text string) string { return encodeUTF16(binary.LittleEndian, text) },
+		"UTF-16 BE without a mark": func(text string) string { return encodeUTF16(binary.BigEndian, text) },
+		"UTF-32": func(text string) string {
+			return "\xff\xfe\x00\x00" + encodeUTF16(binary.LittleEndian, encodeUTF16(binary.LittleEndian, text))
+		},
+		"half a character":      func(text string) string { return encodeUTF16(binary.LittleEndian, byteOrderMark+text) + "x" },
+		"half a surrogate pair": func(text string) string { return encodeUTF16(binary.BigEndian, byteOrderMark+text) + "\xd8\x00\x00x" },
+		"Latin-1 after a mark":  func(text string) string { return byteOrderMark + text + "\xe9" },
+	} {
+		_, err := loadText(t, encode("# a comment\nrequirepass swordfish"))
+		require.ErrorContains(t, err, "save the file as UTF-8", name)
+		require.NotContains(t, err.Error(), "swordfish", name)
+		_, err = Load([]string{"--requirepass-file", writeFile(t, t.TempDir(), "password", encode("swordfish"))})
+		require.ErrorContains(t, err, "one line of", name)
+	}
 }
 
 // Unusual characters that are common in names are accepted.

@@ -48,7 +48,7 @@ func (a *Archive) readFile(ctx context.Context, path string) error {
 // archive keeps a copy of such a text, and of one that it has to decode.
 func (a *Archive) readText(ctx context.Context, name string, source io.Reader, file *os.File, size int64) error {
 	raw := bufio.NewReaderSize(source, bufferSize)
-	in, err := decode(raw)
+	in, converted, err := decode(raw)
 	if err != nil {
 		return fmt.Errorf("%s, line 1: %w", name, err)
 	}
@@ -60,7 +60,7 @@ func (a *Archive) readText(ctx context.Context, name string, source io.Reader, f
 	if err != nil {
 		return err
 	}
-	err = a.readLines(ctx, name, &lineReader{in: in, file: copied.file, copied: copied}, 0)
+	err = a.readLines(ctx, name, &lineReader{in: in, file: copied.file, copied: copied, converted: converted}, 0)
 	return cmp.Or(copied.flush(), err)
 }
 
@@ -82,6 +82,9 @@ func (a *Archive) readLines(ctx context.Context, name string, lines *lineReader,
 		line, err := lines.next(ctx)
 		if err != nil {
 			return e.atLine(number, err)
+		}
+		if lines.converted && bytes.Contains(line, []byte("\uFFFD")) {
+			return e.atLine(number, errReplaced)
 		}
 		if len(line) == 0 {
 			return e.atLine(max(1, number-1), e.finish())
@@ -190,7 +193,7 @@ func (e *export) explain(line string, err error) error {
 	case strings.HasPrefix(line, gzipMagic):
 		return errors.New("the file is compressed twice: unpack it once, or use gunzip -c FILE | disqo import -")
 	case strings.HasPrefix(strings.TrimLeft(strings.ToValidUTF8(line, ""), "\x00"), "{"):
-		return errors.New("the file is in UTF-32 or another unknown encoding: save it as UTF-8")
+		return errors.New("the file is in UTF-32, or in UTF-16 without a byte order mark: save it as UTF-8")
 	case strings.HasSuffix(e.name, ".aof"):
 		return errors.New("this is not an export: to import an AOF of Disqo, name its whole folder")
 	}

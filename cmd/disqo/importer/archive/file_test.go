@@ -102,7 +102,7 @@ func TestFilesAsEditorsSaveThem(t *testing.T) {
 	for _, text := range []string{
 		text, byteOrderMark + text, strings.TrimSpace(text), strings.ReplaceAll(text, "\n", "\r\n"), strings.ReplaceAll(text, "\n", " \n\n\t"),
 		text + byteOrderMark + text, gzipped(t, text), gzipped(t, text[:99]) + gzipped(t, text[99:]),
-		inUTF16(binary.LittleEndian, text), inUTF16(binary.BigEndian, text), inUTF16(binary.BigEndian, byteOrderMark+text),
+		inUTF16(binary.LittleEndian, byteOrderMark+text), inUTF16(binary.BigEndian, byteOrderMark+text),
 		gzipped(t, inUTF16(binary.LittleEndian, byteOrderMark+text)),
 	} {
 		for _, path := range []string{save(t, text), "-"} {
@@ -110,6 +110,16 @@ func TestFilesAsEditorsSaveThem(t *testing.T) {
 			require.Equal(t, "old,"+long, all.bodies("q"))
 			require.Empty(t, warnings)
 		}
+	}
+}
+
+// Only a decoder's U+FFFD stands for damaged bytes.
+func TestReplacementCharacterInUTF8(t *testing.T) {
+	t.Parallel()
+	text := header + jobLine(1, "a") + jobLine(2, "\uFFFD") + endOf2
+	for _, text := range []string{text, byteOrderMark + text, gzipped(t, text)} {
+		all, _ := load(t, Options{}, save(t, text))
+		require.Equal(t, "a,\uFFFD", all.bodies("q"))
 	}
 }
 
@@ -133,8 +143,10 @@ func TestDamagedFiles(t *testing.T) {
 		{"{\n", "1: a record must be on one line", false},
 		{"[" + header, "1: this is a JSON array", false},
 		{"\xff\xfe\x00\x00{\x00\x00\x00", "1: the file is in UTF-32", false},
-		{"\xff\xfe{\x00x", "1: the UTF-16 file was cut short", false},
-		{"\xff\xfe{\x00\x00\xd8x\x00", "1: the UTF-16 file is damaged", false},
+		{"\xff\xfe{\x00x", "1: the UTF-16 file is damaged", false},
+		{inUTF16(binary.LittleEndian, header), "1: the file is in UTF-32, or in UTF-16 without", false},
+		{inUTF16(binary.BigEndian, header), "1: the file is in UTF-32, or in UTF-16 without", false},
+		{strings.Replace(inUTF16(binary.BigEndian, byteOrderMark+header+jobLine(1, "é")), "\x00\xe9", "\xd8\x00", 1), "2: the UTF-16 file is damaged", false},
 		{packed[:len(packed)-1], "5: the gzip file was cut short", false},
 		{packed[:len(packed)-1] + "x", "5: the gzip file is damaged", false},
 		{gzipped(t, packed), "1: the file is compressed twice", false},

@@ -25,6 +25,8 @@ type lineReader struct {
 	copied *spool   // writes that file, unless it is the original; may be nil
 	offset int64    // of the next line
 	long   []byte
+
+	converted bool // see decode
 }
 
 // next returns a line with its line break, valid until the next call. It is empty at the end of the file.
