@@ -27,13 +27,8 @@ groups:
           summary: "{{ $labels.instance }} runs, but cannot work"
           description: "Its disk hangs, a firewall blocks it, it lacks a majority, or it was removed or cloned. /readyz has the reason."
       # The cause is not a label of the alert, because a new cause would restart the one-minute wait.
-      # The second half is for nodes of version 0.4, which do not report the state.
       - alert: DisqoRefusesJobs
-        expr: |
-          max without (cause) (disqo_refuses_new_jobs) == 1 or disqo_aof_failed == 1
-          or
-          (disqo_aof_disk_full == 1 or disqo_memory_used_bytes > 0.75 * (disqo_memory_max_bytes > 0))
-          unless disqo_admission_limit_bytes
+        expr: max without (cause) (disqo_refuses_new_jobs) == 1 or disqo_aof_failed == 1
         for: 1m
         labels: {severity: critical}
         annotations:

@@ -114,7 +114,7 @@ func (e *exporter) connect(ctx context.Context) (err error) {
 	return nil
 }
 
-// nodesDown returns the nodes that the broker does not wait for. One of version 0.5 waits for all, and refuses the question.
+// nodesDown returns the nodes that the broker does not wait for. If the question fails, so does the first page.
 func (e *exporter) nodesDown(ctx context.Context) (ids []string) {
 	ctx, cancel := context.WithTimeout(ctx, dialTimeout)
 	defer cancel()
@@ -132,8 +132,6 @@ func (e *exporter) nodesDown(ctx context.Context) (ids []string) {
 // explain adds advice to an error of the broker or the connection.
 func (e *exporter) explain(err error) error {
 	switch text := err.Error(); {
-	case strings.Contains(text, "unknown command"):
-		return fmt.Errorf("%s has no EXPORT command, which needs Disqo 0.5; for older nodes, use BACKUP at each of them", e.Addr)
 	case strings.Contains(text, "NOAUTH"):
 		return fmt.Errorf("%s: %w (set DISQO_PASSWORD, and --user if needed)", e.Addr, err)
 	case errors.Is(err, io.EOF), errors.Is(err, io.ErrUnexpectedEOF):
@@ -198,10 +196,10 @@ func (e *exporter) completePage(section, cursor string) (*page, error) {
 		case len(silent) > 0 && attempt < pageAttempts:
 			time.Sleep(attemptPause)
 		case len(silent) > 0 && !e.force:
-			return nil, fmt.Errorf("jobs may be missing: no answer from node %s, which is down, unreachable or too old.\n"+
+			return nil, fmt.Errorf("jobs may be missing: no answer from node %s, which is down or unreachable.\n"+
 				"If %s has not joined its cluster or was removed from it, export through another node. If it is the only node, remove its directive join.\n"+
 				"If an address is named, check join, cluster-name and cluster-secret on the nodes that try to join it.\n"+
-				"Otherwise start the missing node, or remove it with CLUSTER FORGET. --force saves what the other nodes have. For older nodes, use BACKUP",
+				"Otherwise start the missing node, or remove it with CLUSTER FORGET. --force saves what the other nodes have",
 				strings.Join(silent, " and "), e.Addr)
 		default:
 			e.missing = append(e.missing, silent...)

@@ -95,7 +95,7 @@ func runDisque(im *disque.Importer, build server.Build) int {
 	p, err := im.Read()
 	if err != nil {
 		fmt.Fprintf(im.Stderr, "disqo: import-disque: %v\n", err)
-		if corrupt := (*disqueaof.CorruptError)(nil); errors.As(err, &corrupt) {
+		if _, ok := errors.AsType[*disqueaof.CorruptError](err); ok {
 			return importCorrupt
 		}
 		return importFailed

@@ -268,7 +268,7 @@ func TestImportIntoANewFile(t *testing.T) {
 	require.Equal(t, importDone, code, errOut)
 	require.Empty(t, errOut)
 	require.Contains(t, out, "70 jobs put into "+into)
-	c := servertest.Start(t, "--dir", into, "--appendonly", "yes").Dial(t)
+	c := servertest.Start(t, "--dir", into).Dial(t)
 	ids := newIDs(t, files[0]+".imported")
 	jobs := allJobs(t, c)
 	require.Len(t, jobs, 70)

@@ -38,7 +38,7 @@ func (b *broker) sample(ctx context.Context) (*sample, error) {
 	}
 	if err != nil {
 		b.drop()
-		if op := (*net.OpError)(nil); errors.As(err, &op) {
+		if op, ok := errors.AsType[*net.OpError](err); ok {
 			err = op.Err // without the addresses, so that the text fits in a line
 		}
 		return nil, fmt.Errorf("%s: %w", b.Addr, err)

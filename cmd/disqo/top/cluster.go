@@ -2,19 +2,16 @@ package top
 
 import (
 	"context"
-	"errors"
 	"slices"
 	"strings"
 
 	"github.com/disqo/disqo/cmd/disqo/client"
-	"github.com/disqo/disqo/server/resp"
 )
 
 // silentPrefix begins the last element of a reply if some nodes did not answer. Their ids follow.
 const silentPrefix = "incomplete: no answer from "
 
-// askNode runs commands for this node only, whatever command-scope says. Version 0.4 refuses LOCAL, and does not need it. That may be
-// the version of the leader alone, which answers for some of the queues.
+// askNode runs commands for this node only, whatever command-scope says.
 func (s *sample) askNode(ctx context.Context, c *client.Conn, commands ...[]string) ([]any, error) {
 	if len(s.nodes) <= 1 {
 		return c.Ask(ctx, commands...)
@@ -23,26 +20,12 @@ func (s *sample) askNode(ctx context.Context, c *client.Conn, commands ...[]stri
 	for i, words := range commands {
 		local[i] = append(slices.Clone(words), "LOCAL")
 	}
-	replies, err := c.Ask(ctx, local...)
-	if refusal := resp.ErrorReply(""); errors.As(err, &refusal) && strings.HasPrefix(string(refusal), "ERR") {
-		return c.Ask(ctx, commands...)
-	}
-	return replies, err
+	return c.Ask(ctx, local...)
 }
 
-func isSyntaxError(err error) bool {
-	var refusal resp.ErrorReply
-	return errors.As(err, &refusal) && strings.HasPrefix(strings.ToLower(string(refusal)), "err syntax")
-}
-
-// clusterPage returns a page of QSCAN for all nodes, and notes which nodes were silent. If the broker does not know the option, it
-// makes the sample one of that node only.
+// clusterPage returns a page of QSCAN for all nodes, and notes which nodes were silent.
 func (s *sample) clusterPage(ctx context.Context, c *client.Conn, qscan []string) ([]any, error) {
 	replies, err := c.Ask(ctx, append(slices.Clone(qscan), "CLUSTER"))
-	if isSyntaxError(err) {
-		s.cluster = false
-		s.tooOld = true
-	}
 	if err != nil {
 		return nil, err
 	}

@@ -75,24 +75,6 @@ func TestWhyAQueueWaits(t *testing.T) {
 	}
 }
 
-// A broker of version 0.2 refuses QSCAN ... CLUSTER.
-func TestClusterOfAnOlderVersion(t *testing.T) {
-	t.Parallel()
-	replies := map[string]string{
-		"[INFO]":                       bulk("disqo_version:0.2.0\r\n"),
-		"[CLUSTER NODES]":              bulk(idA + " :1 myself 0 0 connected\n" + idB + " :2 noflags 0 1 connected\n"),
-		"[QSCAN 0 COUNT 1000 CLUSTER]": "-ERR syntax error\r\n",
-		"[QSTAT mail FULL LOCAL]":      "-ERR wrong number of arguments\r\n",
-		"[QSCAN 0 COUNT 1000 LOCAL]":   "-ERR syntax error\r\n",
-		"[QSCAN 0 COUNT 1000]":         "*2\r\n" + bulk("0") + "*1\r\n" + bulk("mail"),
-		"[QSTAT mail FULL]":            "*2\r\n" + bulk("len") + ":7\r\n",
-	}
-	s := sampleOfReplies(t, replies)
-	require.Contains(t, shown(s), "\nmail 7 - - 0 0 0 0s - - - - - - - -\n")
-	require.Contains(t, shownOnTerminal(s), "QUEUE QUEUED ACTIVE DELAYED DEAD IN/S OUT/S OLDEST\nmail 7 ")
-	require.Contains(t, shown(s), "incomplete: this version of the broker lists only its own queues")
-}
-
 func bulk(s string) string { return fmt.Sprintf("$%d\r\n%s\r\n", len(s), s) }
 
 // sampleOfReplies takes a sample of a server that has these replies to commands.

@@ -25,13 +25,13 @@ var (
 	queuedColumn     = column{"QUEUED", 8, byLength, 0, func(r *row) string { return formatCount(r.length) }}
 	failingColumn    = column{"FAILING", 8, byFailing, 0, func(r *row) string { return dashUnless(r.failingSince != 0, formatAge(r.failingFor)) }}
 	waitsColumn      = column{"WAITS", 8, 0, 1, func(r *row) string { return cmp.Or(printable(r.waitsFor), "-") }}
-	retryingColumn   = column{"RETRYING", 9, 0, 2, func(r *row) string { return dashUnless(r.countsFailures, formatCount(r.retrying)) }}
+	retryingColumn   = column{"RETRYING", 9, 0, 2, func(r *row) string { return formatCount(r.retrying) }}
 	deadColumn       = column{"DEAD", 7, byDead, 3, func(r *row) string { return formatCount(r.dead) }}
-	failedColumn     = column{"FAILED/S", 9, 0, 4, func(r *row) string { return dashUnless(r.countsFailures, formatRate(r.failedRate)) }}
-	doneColumn       = column{"DONE/S", 7, 0, 5, func(r *row) string { return dashUnless(r.countsFailures, formatRate(r.doneRate)) }}
+	failedColumn     = column{"FAILED/S", 9, 0, 4, func(r *row) string { return formatRate(r.failedRate) }}
+	doneColumn       = column{"DONE/S", 7, 0, 5, func(r *row) string { return formatRate(r.doneRate) }}
 	pauseColumn      = column{"PAUSE", 6, 0, 6, func(r *row) string { return dashUnless(r.pause != "none", r.pause) }}
 	leasedColumn     = column{"LEASED", 7, 0, 7, func(r *row) string { return formatCount(r.active) }}
-	delayedColumn    = column{"DELAYED", 8, 0, 8, func(r *row) string { return dashUnless(r.countsFailures, formatCount(r.delayed-r.retrying)) }}
+	delayedColumn    = column{"DELAYED", 8, 0, 8, func(r *row) string { return formatCount(r.delayed - r.retrying) }}
 	allDelayedColumn = column{"DELAYED", 8, 0, 8, func(r *row) string { return formatCount(r.delayed) }}
 	oldestColumn     = column{"OLDEST", 8, 0, 9, func(r *row) string { return dashUnless(r.length > 0, formatAge(r.age)) }}
 	memoryColumn     = column{"MEMORY", 8, byMemory, 7, func(r *row) string { return dashUnless(r.bytes > 0, formatBytes(r.bytes)) }}
@@ -88,20 +88,15 @@ func (p *display) columnsFor(width int) []column {
 
 // usefulColumns returns the columns that say something about the present queues.
 func (p *display) usefulColumns() []column {
-	var list []column
-	addIfAny := func(c column, has func(r row) bool) {
-		if slices.ContainsFunc(p.rows, has) {
-			list = append(list, c)
-		}
-	}
 	leased := leasedColumn
 	if !p.now.seesAllJobs() {
 		leased = leasedColumn.as("ACTIVE") // it includes copies of the jobs of other nodes
 	}
-	if p.now.countsFailures() {
-		list = []column{queuedColumn, leased, retryingColumn, delayedColumn, deadColumn, inColumn, outColumn, doneColumn, failedColumn, oldestColumn}
-	} else {
-		list = []column{queuedColumn, leased, allDelayedColumn, deadColumn, inColumn, outColumn, oldestColumn}
+	list := []column{queuedColumn, leased, retryingColumn, delayedColumn, deadColumn, inColumn, outColumn, doneColumn, failedColumn, oldestColumn}
+	addIfAny := func(c column, has func(r row) bool) {
+		if slices.ContainsFunc(p.rows, has) {
+			list = append(list, c)
+		}
 	}
 	addIfAny(memoryColumn, func(r row) bool { return r.bytes > 0 })
 	addIfAny(pauseColumn, func(r row) bool { return r.pause != "none" })

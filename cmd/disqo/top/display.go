@@ -17,7 +17,7 @@ type display struct {
 	by     order
 	paused bool
 
-	forScript bool // the output goes to a file or a pipe, and keeps the words and columns of earlier versions
+	forScript bool // the output goes to a file or a pipe, so its words and columns are fixed
 }
 
 // setSample shows a new sample.
@@ -89,7 +89,7 @@ func (p *display) head(width int) []line {
 func (p *display) jobs() string {
 	s := p.now
 	hasTotals := s.cluster || s.seesAllJobs() && !s.more
-	detailed := hasTotals && s.countsFailures() && !p.forScript
+	detailed := hasTotals && !p.forScript
 	if !s.cluster && !detailed {
 		return fmt.Sprintf("jobs    %s queued, %s active, %s delayed, %s dead, %s wait-repl", formatCount(s.number("jobs_queued")),
 			formatCount(s.number("jobs_active")), formatCount(s.number("jobs_delayed")), formatCount(s.number("jobs_dead")), formatCount(s.number("jobs_wait_repl")))
@@ -130,9 +130,6 @@ func (s *sample) gaps() (list []line) {
 			short[i] = fmt.Sprintf("%.8s", id)
 		}
 		add("incomplete: no answer from %s", strings.Join(short, ", "))
-	}
-	if s.tooOld {
-		add("incomplete: this version of the broker lists only its own queues")
 	}
 	return list
 }

@@ -24,6 +24,7 @@ const (
 func fullDisplay() *display {
 	info := parseInfo("# Server\r\ndisqo_version:0.1.0\r\nuptime_in_seconds:273900\r\n\r\n# Clients\r\nconnected_clients:12\r\nblocked_clients:3\r\n" +
 		"used_memory:858993459\r\nmaxmemory:1073741824\r\nmemory_level:1\r\nregistered_queues:5000\r\n" +
+		"admission_used:697932185\r\nadmission_limit:858993459\r\n" +
 		"aof_state:on\r\naof_rewrite_in_progress:1\r\naof_last_write_status:err\r\ninstantaneous_ops_per_sec:123456\r\n" +
 		"jobs_queued:1234567\r\njobs_active:12\r\njobs_delayed:3\r\njobs_dead:4\r\njobs_wait_repl:5\r\n" +
 		"peer0:id=" + idB + ",address=10.0.0.2:7711,linked=1,rtt_usec=180,outbox=0\r\n")
@@ -38,9 +39,6 @@ func fullDisplay() *display {
 			{name: "evil\x1b[2J\r\n", length: 2, in: 7, out: 7, age: 1, pause: "all"},
 			{name: "a queue with a very long name that does not fit", length: 10, pause: "none"},
 			{name: "日本語のとても長いキューの名前です", pause: "in"},
-		}
-		for i := range queues {
-			queues[i].countsFailures = true
 		}
 		return &sample{at: at, info: info, nodes: parseNodes(nodes, info), more: true, queues: queues}
 	}
@@ -137,13 +135,14 @@ func TestColors(t *testing.T) {
 		}
 		return all
 	}
-	require.Contains(t, colored(), "\x1b[33m"+strings.Repeat("|", 24)+"\x1b[0m", "memory at level 1")
+	require.Contains(t, colored(), "\x1b[33m"+strings.Repeat("|", 24)+"\x1b[0m", "near the limit for new jobs")
 	require.Contains(t, colored(), "\x1b[31mcccccccc", "a node that is suspected")
 	require.Contains(t, colored(), "\x1b[31m      4\x1b[0m", "dead jobs")
 	require.Contains(t, colored(), "\x1b[31mhooks ", "a queue that fails")
 	p.now.info["memory_level"] = "2"
 	require.Contains(t, colored(), "\x1b[31m||||")
 	p.now.info["memory_level"] = "0"
+	p.now.info["admission_used"] = "429496729"
 	require.Contains(t, colored(), "\x1b[32m||||")
 	p.now.info["maxmemory"] = "0"
 	require.Contains(t, colored(), "memory  819.2M, no limit\n")

@@ -2,15 +2,9 @@ package top
 
 import (
 	"context"
-	"slices"
 
 	"github.com/disqo/disqo/cmd/disqo/client"
 )
-
-// countsFailures reports whether the broker tells retrying from delayed jobs, and counts outcomes. Version 0.3 does not.
-func (s *sample) countsFailures() bool {
-	return len(s.queues) == 0 || slices.ContainsFunc(s.queues, func(q queue) bool { return q.countsFailures })
-}
 
 // seesAllJobs reports whether the numbers of a queue are those of the whole cluster, which may be one node.
 func (s *sample) seesAllJobs() bool { return s.cluster || len(s.nodes) <= 1 }

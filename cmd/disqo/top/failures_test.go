@@ -41,7 +41,7 @@ func TestFailingQueue(t *testing.T) {
 func TestFailingQueueThatWasDropped(t *testing.T) {
 	t.Parallel()
 	s := sampleOfReplies(t, map[string]string{
-		"[INFO]":                 bulk("disqo_version:0.4.0\r\n"),
+		"[INFO]":                 bulk("disqo_version:0.8.0\r\n"),
 		"[CLUSTER NODES]":        bulk(idA + " :1 myself 0 0 connected\n"),
 		"[QSCAN 0 COUNT 1000]":   "*2\r\n" + bulk("0") + "*0\r\n",
 		"[QSCAN URGENT CLUSTER]": "*2\r\n" + bulk("0") + "*2\r\n" + bulk("hooks") + bulk("gone"),
@@ -50,5 +50,5 @@ func TestFailingQueueThatWasDropped(t *testing.T) {
 		"[QSTAT gone FULL]":      "*-1\r\n",
 		"[QSTAT gone CLUSTER]":   "*-1\r\n",
 	})
-	require.Equal(t, []queue{{name: "hooks", delayed: 7, retrying: 7, failingSince: 9, pause: "none", countsFailures: true}}, s.queues)
+	require.Equal(t, []queue{{name: "hooks", delayed: 7, retrying: 7, failingSince: 9, pause: "none"}}, s.queues)
 }

@@ -23,7 +23,7 @@ var causeTexts = map[string]string{
 
 func (s *sample) refuses() bool { return s.info["refuses_new_jobs"] == "1" }
 
-// memory draws a bar that is full when refusals begin. Version 0.4 does not report that point, so its bar ends at maxmemory.
+// memory draws a bar that is full when refusals begin.
 func (p *display) memory(width int) line {
 	s := p.now
 	used := s.number("used_memory")
@@ -31,22 +31,18 @@ func (p *display) memory(width int) line {
 	if most <= 0 {
 		return line{{plain, "memory  " + formatBytes(used) + ", no limit"}}
 	}
-	share := float64(used) / float64(most)
-	words := formatShare(used, most)
-	warns := s.number("memory_level") > 0
-	if limit := s.number("admission_limit"); limit > 0 {
-		counted := s.number("admission_used")
-		share = float64(counted) / float64(limit)
-		warns = share > warnShare
-		if !p.forScript {
-			words = formatShare(counted, limit) + " (maxmemory " + formatBytes(most) + ")"
-		}
+	counted := s.number("admission_used")
+	limit := max(1, s.number("admission_limit"))
+	share := float64(counted) / float64(limit)
+	words := formatShare(counted, limit) + " (maxmemory " + formatBytes(most) + ")"
+	if p.forScript {
+		words = formatShare(used, most)
 	}
 	style := good
 	switch {
 	case share >= 1, s.number("memory_level") > 1:
 		style = bad
-	case warns:
+	case share > warnShare:
 		style = warn
 	}
 	cells := min(30, max(0, width-max(40, len("memory  [] ")+len(words))))

@@ -15,7 +15,7 @@ import (
 // A full node says the same in top, INFO, the metrics and the log, and stays ready for consumers.
 func TestFullNode(t *testing.T) {
 	t.Parallel()
-	n := servertest.Start(t, "--maxmemory", "4mb", "--http-port", "any")
+	n := servertest.Start(t, "--http-port", "any")
 	c := n.Dial(t)
 	get := func(path string) string {
 		res, err := http.Get("http://127.0.0.1:" + c.Info("server", "http_port") + path)
@@ -28,8 +28,9 @@ func TestFullNode(t *testing.T) {
 	c.Job("mail", "x")
 	c.Job("mail", "x")
 	id := c.Job("exports", strings.Repeat("x", 3200<<10))
+	c.ConfigSet("maxmemory", "4mb") // no single queue could grow so far
 	require.Regexp(t, "^-(NOREPL|OOM)", c.Do("ADDJOB", "mail", "x", "0"))
-	require.Regexp(t, `(?s)memory \[\|+\] \S+ of 3.0M, 1\d\d % \(maxmemory 4.0M\)\n`+
+	require.Regexp(t, `(?s)memory \[\|+\] \S+ of 2.6M, 1\d\d % \(maxmemory 4.0M\)\n`+
 		`refuses new jobs: the memory of this node is full\nlargest queues: exports 3.\dM, mail .* MEMORY`, shownOnTerminal(sampleOf(t, n.Addr)))
 	require.Equal(t, "1", c.Info("stats", "refusals_memory"))
 	for _, sample := range []string{`disqo_refuses_new_jobs{cause="memory"} 1`, `disqo_refuses_new_jobs{cause="disk"} 0`, `disqo_refusals_total{cause="memory"} 1`} {

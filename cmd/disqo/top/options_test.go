@@ -65,7 +65,7 @@ func TestRefusedOptions(t *testing.T) {
 
 func TestOnce(t *testing.T) {
 	t.Parallel()
-	s := servertest.Start(t, "--requirepass", "s3cret")
+	s := servertest.Start(t, "--requirepass", "s3cret", "--maxmemory", "1gb")
 	c := s.Dial(t)
 	require.Equal(t, "+OK\r\n", c.Do("AUTH", "s3cret"))
 	c.Job("mail", "x")

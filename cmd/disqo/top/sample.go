@@ -10,7 +10,6 @@ import (
 	"time"
 
 	"github.com/disqo/disqo/cmd/disqo/client"
-	"github.com/disqo/disqo/server/resp"
 )
 
 const (
@@ -31,7 +30,6 @@ type sample struct {
 
 	cluster bool     // the queues are those of all nodes
 	silent  []string // ids of the nodes that did not answer
-	tooOld  bool     // the broker has peers, but cannot list their queues
 }
 
 // queue has the fields of QSTAT FULL or CLUSTER. in and out count the jobs since the queue was created.
@@ -39,13 +37,12 @@ type queue struct {
 	name                       string
 	length, in, out            int64
 	active, delayed, dead, age int64 // age is that of the oldest queued job, in seconds
-	bytes                      int64 // of memory; version 0.4 does not report them
+	bytes                      int64 // of memory
 	pause                      string
 	hasSettings                bool
 	waitsFor                   string // what holds the queued jobs back; "": none
 	inPerSec, outPerSec        int64  // only of QSTAT CLUSTER
 
-	countsFailures           bool  // the broker has the fields below
 	retrying                 int64 // those of the delayed jobs that have failed before
 	done, failed             int64 // deliveries since the queue was created
 	donePerSec, failedPerSec int64 // only of QSTAT CLUSTER
@@ -134,9 +131,6 @@ func (s *sample) preferUrgent(ctx context.Context, c *client.Conn, scanned []str
 	} else {
 		replies, err = s.askNode(ctx, c, []string{"QSCAN", "URGENT"})
 	}
-	if refusal := resp.ErrorReply(""); errors.As(err, &refusal) && strings.HasPrefix(string(refusal), "ERR") { // version 0.3 lacks the option
-		return scanned, nil
-	}
 	if err != nil {
 		return nil, err
 	}
@@ -160,9 +154,7 @@ func (s *sample) preferUrgent(ctx context.Context, c *client.Conn, scanned []str
 // page returns the reply to a QSCAN: the next cursor and the names.
 func (s *sample) page(ctx context.Context, c *client.Conn, qscan []string) ([]any, error) {
 	if s.cluster {
-		if page, err := s.clusterPage(ctx, c, qscan); !s.tooOld {
-			return page, err
-		}
+		return s.clusterPage(ctx, c, qscan)
 	}
 	replies, err := s.askNode(ctx, c, qscan)
 	if err != nil {
@@ -202,12 +194,11 @@ func parseQueue(name string, list []any) queue {
 	if waitsFor == "none" {
 		waitsFor = ""
 	}
-	_, countsFailures := m["retrying"]
 	q := queue{
 		name: name, length: number("len"), in: number("jobs-in"), out: number("jobs-out"), hasSettings: hasSettings, waitsFor: waitsFor,
 		active: number("active"), delayed: number("delayed"), dead: number("dead"), age: number("oldest-age"),
 		inPerSec: number("in-rate"), outPerSec: number("out-rate"), bytes: number("memory-bytes"),
-		countsFailures: countsFailures, retrying: number("retrying"), done: number("done"), failed: number("failed"),
+		retrying: number("retrying"), done: number("done"), failed: number("failed"),
 		donePerSec: number("done-rate"), failedPerSec: number("failed-rate"), failingSince: number("failing-since"),
 	}
 	q.setPause(cmp.Or(pause, "none"))

@@ -43,8 +43,8 @@ func TestSampleOfABroker(t *testing.T) {
 		queues[q.name] = q
 	}
 	require.Len(t, queues, 2)
-	require.Equal(t, queue{name: hostile, bytes: queues[hostile].bytes, length: 1, in: 1, pause: "none", countsFailures: true}, queues[hostile])
-	require.Equal(t, queue{name: "mail", bytes: queues["mail"].bytes, length: 1, in: 2, out: 1, active: 1, delayed: 1, pause: "out", waitsFor: "pause", countsFailures: true}, queues["mail"])
+	require.Equal(t, queue{name: hostile, bytes: queues[hostile].bytes, length: 1, in: 1, pause: "none"}, queues[hostile])
+	require.Equal(t, queue{name: "mail", bytes: queues["mail"].bytes, length: 1, in: 2, out: 1, active: 1, delayed: 1, pause: "out", waitsFor: "pause"}, queues["mail"])
 	require.Equal(t, "0.0.0", got.info["disqo_version"])
 	require.EqualValues(t, 2, got.number("connected_clients"))
 	require.EqualValues(t, 2, got.number("jobs_queued"))

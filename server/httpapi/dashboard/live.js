@@ -96,8 +96,6 @@ function sample(data) {
 
 function updateNode(data) {
   live.node = data.node
-  // Behind a load balancer, the events may come from version 0.4, which does not report admission.
-  for (const n of [live.node, ...live.node.peers]) n.admission ??= { usedBytes: n.memoryUsedBytes, limitBytes: 0.75 * n.memoryMaxBytes }
   live.clock = data.at - Date.now()
   live.connected = true
   live.problem = ''

@@ -156,8 +156,8 @@ func (m *Mover) moveSome(ctx context.Context, q sourceQueue, state jobState) err
 // explainRefused reports the queues that were given up, and returns an error if there are any.
 func (m *Mover) explainRefused(queues []sourceQueue) (first error) {
 	for _, q := range queues {
-		var reason target.ReplyError
-		if err := m.refused[q.name]; errors.As(err, &reason) {
+		err := m.refused[q.name]
+		if reason, ok := errors.AsType[target.ReplyError](err); ok {
 			first = cmp.Or(first, err)
 			m.report.Fail("job", reason.Error(), fmt.Sprintf("in %q", q.name), int64(q.jobs.movable()+q.jobs[jobReserved]))
 		}

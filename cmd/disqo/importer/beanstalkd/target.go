@@ -100,7 +100,7 @@ func (m *Mover) addAtLeader(ctx context.Context, jobs []sourceJob) ([]any, error
 }
 
 // addDead adds a buried job in one step, for an ORDERED queue, which allows no delay. Other queues get ADDJOB and BURY, because
-// those apply the queue's defaults and also work with a broker of version 0.4.
+// those apply the queue's defaults.
 func (m *Mover) addDead(ctx context.Context, j sourceJob) error {
 	line := deadRecord(j, time.Now()).Append(nil)
 	for start := time.Now(); time.Since(start) < target.BusyTimeout; {

@@ -91,11 +91,10 @@ func (im *Importer) readFile(path string) (*disqueaof.Log, error) {
 		r.Progress(done, info.Size(), fmt.Sprintf("of %s read, %d jobs live", path, live))
 	})
 	r.EndProgress()
-	var corrupt *disqueaof.CorruptError
-	switch {
-	case errors.As(err, &corrupt) && corrupt.Offset == 0:
+	switch corrupt, isCorrupt := errors.AsType[*disqueaof.CorruptError](err); {
+	case isCorrupt && corrupt.Offset == 0:
 		return nil, fmt.Errorf("%w\nThis is no append-only file of Disque. One of disque-module begins with a snapshot of Redis, which is not understood", err)
-	case errors.As(err, &corrupt):
+	case isCorrupt:
 		return nil, fmt.Errorf("%w\nTo import what stands before that: head -c %d %s > before.aof", err, corrupt.Offset, path)
 	case err != nil:
 		return nil, err

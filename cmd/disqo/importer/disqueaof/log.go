@@ -61,7 +61,7 @@ func Read(in io.Reader, progress func(done int64, live int)) (*Log, error) {
 		case err == nil:
 			err = l.execute(args)
 		}
-		if failed := (*inputError)(nil); errors.As(err, &failed) {
+		if failed, ok := errors.AsType[*inputError](err); ok {
 			return nil, fmt.Errorf("at offset %d: %w", r.offset, failed.err)
 		}
 		if err != nil {

@@ -32,7 +32,7 @@ func restore(t *testing.T, addr, file string) (output string, err error) {
 
 func TestARepeatCompletesThePausesOfAnUnfinishedImport(t *testing.T) {
 	from := servertest.Start(t).Dial(t)
-	options := []string{"--appendonly", "yes", "--dir", t.TempDir()}
+	options := []string{"--dir", t.TempDir()}
 	for _, queue := range []string{"held", "resumed"} {
 		from.Job(queue, "small")
 		from.Job(queue, strings.Repeat("x", 8192))

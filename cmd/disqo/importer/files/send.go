@@ -121,8 +121,7 @@ func (s *sender) receive(ctx context.Context) (settled int64, err error) {
 		return 0, err
 	}
 	if s.result.Silent != "" {
-		s.report.Warn("%s (down, or too old). Jobs that such a node holds may be delivered twice. "+
-			"One older than 0.5 may also delete them: upgrade it, and repeat the import", s.result.Silent)
+		s.report.Warn("%s. Jobs that such a node holds may be delivered twice", s.result.Silent)
 	}
 	s.noteRefusals()
 	settled = s.sent.settle(s.result, s.report)

@@ -90,7 +90,7 @@ func (r keyRefusal) Unwrap() error { return r.reply }
 
 // errorCode returns the first word of an error reply, or "" if err is none.
 func errorCode(err error) (code string) {
-	if no := resp.ErrorReply(""); errors.As(err, &no) {
+	if no, ok := errors.AsType[resp.ErrorReply](err); ok {
 		code, _, _ = strings.Cut(string(no), " ")
 	}
 	return code
@@ -108,7 +108,7 @@ func (c *keyConn) pipeline(commands ...[]string) (replies []any, refused error) 
 	replies = make([]any, len(commands))
 	for i := 0; i < len(replies) && c.broken == nil; i++ {
 		replies[i], c.broken = c.conn.Reply()
-		if no := resp.ErrorReply(""); errors.As(c.broken, &no) {
+		if no, ok := errors.AsType[resp.ErrorReply](c.broken); ok {
 			replies[i] = keyRefusal{c.name, no}
 			refused = cmp.Or[error](refused, keyRefusal{c.name, no})
 			c.broken = nil

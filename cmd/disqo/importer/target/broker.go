@@ -36,7 +36,7 @@ func Dial(ctx context.Context, o *client.Options) (*Broker, error) {
 	ctx, cancel := context.WithTimeout(ctx, DialTimeout)
 	defer cancel()
 	conn, err := client.Dial(ctx, o)
-	if op := (*net.OpError)(nil); errors.As(err, &op) && op.Op == "dial" {
+	if op, ok := errors.AsType[*net.OpError](err); ok && op.Op == "dial" {
 		return nil, fmt.Errorf("%w; start the broker, or say --to where it is", err)
 	}
 	b := &Broker{Addr: o.Addr, Conn: conn}
@@ -48,7 +48,7 @@ func Dial(ctx context.Context, o *client.Options) (*Broker, error) {
 		return b, nil
 	}
 	b.Close()
-	if no := resp.ErrorReply(""); errors.As(err, &no) && strings.HasPrefix(string(no), "ERR unknown command") {
+	if no, ok := errors.AsType[resp.ErrorReply](err); ok && strings.HasPrefix(string(no), "ERR unknown command") {
 		return nil, fmt.Errorf("%s is not Disqo: is it Disque? Stop that, start Disqo, or say --to where it is", b.Addr)
 	}
 	if strings.Contains(err.Error(), "UNKNOWN_COMMAND") {
@@ -62,7 +62,7 @@ func (b *Broker) Close() { b.Conn.Close() }
 
 // WrapError adds to err what failed and at which address. It turns an error reply into a ReplyError.
 func (b *Broker) WrapError(what string, err error) error {
-	if no := resp.ErrorReply(""); errors.As(err, &no) {
+	if no, ok := errors.AsType[resp.ErrorReply](err); ok {
 		err = ReplyError(no)
 	}
 	return fmt.Errorf("%s %s: %w", what, b.Addr, err)
@@ -92,9 +92,6 @@ func (r ReplyError) Error() string {
 		return text + " (PAUSE queue out bcast lets jobs in, but delivers none)"
 	case "LOADING":
 		return text + " (try again when it is done)"
-	}
-	if strings.HasPrefix(strings.ToLower(text), "err unknown command 'import'") {
-		return "ERR unknown command 'IMPORT' (it needs Disqo 0.5 or later, and must not be renamed)"
 	}
 	if strings.Contains(text, " exceeds max-") {
 		return text + " (CONFIG SET raises it)"

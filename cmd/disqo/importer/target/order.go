@@ -20,7 +20,7 @@ func (w *Writer) MayBeOrdered(queue string) bool {
 // the job, or if the user may not delete it.
 func (w *Writer) Withdraw(id string) (again bool) {
 	count, err := w.broker.Ask("DELJOB", id, "CLUSTER")
-	var no ReplyError
-	forbidden := errors.As(err, &no) && strings.HasPrefix(string(no), "NOPERM")
+	no, refused := errors.AsType[ReplyError](err)
+	forbidden := refused && strings.HasPrefix(string(no), "NOPERM")
 	return !forbidden && count != int64(0)
 }
