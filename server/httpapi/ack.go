@@ -2,7 +2,9 @@ package httpapi
 
 import (
 	"cmp"
-	"encoding/json"
+	"encoding/json/jsontext"
+	"encoding/json/v2"
+	"errors"
 	"fmt"
 	"net/http"
 	"regexp"
@@ -51,19 +53,22 @@ func (g gateway) readAcks(w http.ResponseWriter, r *http.Request) (acks, nacks [
 		return nil, nil, err
 	}
 	var in struct {
-		Ack  []json.RawMessage `json:"ack"`
-		Nack []json.RawMessage `json:"nack"`
+		Ack  []jsontext.Value `json:"ack"`
+		Nack []jsontext.Value `json:"nack"`
 	}
 	if err := g.decodeLeniently(r, raw, &in, ackFields); err != nil {
-		return nil, nil, badRequest(`it takes {"ack":[id or {"id":...,"result":...}, ...],"nack":[id or {"id":...,"delay":...,"reason":...}, ...]}: %v`, err)
+		return nil, nil, badRequest(`it takes {"ack":[id or {"id":...,"result":...}, ...],"nack":[id or {"id":...,"delay":...,"reason":...}, ...]}: %s`, fieldError(err))
 	}
 	if acks, err = ackCommands(in.Ack); err != nil {
 		return nil, nil, err
 	}
 	for _, item := range in.Nack {
 		var one nackRequest
-		if json.Unmarshal(item, &one.ID) != nil && g.decodeLeniently(r, item, &one, nackFields) != nil {
-			return nil, nil, badRequest("a nack is an id, or an object with id, delay, free, yield, group, reason, ttl, newBody and newBodyEncoding")
+		if json.Unmarshal(item, &one.ID) != nil {
+			if err := g.decodeLeniently(r, item, &one, nackFields); err != nil {
+				return nil, nil, badRequest("a nack is an id, or an object with id, delay, free, yield, group, reason, ttl, newBody and newBodyEncoding: %s",
+					fieldError(err))
+			}
 		}
 		if !jobID.MatchString(one.ID) {
 			return nil, nil, errBadID(one.ID)
@@ -72,7 +77,7 @@ func (g gateway) readAcks(w http.ResponseWriter, r *http.Request) (acks, nacks [
 		if one.restsGroup() && noDelay {
 			return nil, nil, badRequest("group lets the group of %s rest for the time of delay: add a delay; nothing was done", one.ID)
 		}
-		revision, err := one.revision(item, g.broker.MaxJob())
+		revision, err := one.revision(g.broker.MaxJob())
 		if err != nil {
 			return nil, nil, err
 		}
@@ -91,18 +96,20 @@ var (
 		"queue", "queueKey", "body", "encoding", "nacks", "additionalDeliveries", "token", "tries", "kicks"}
 )
 
-// decodeLeniently is json.Unmarshal for an object. Like version 0.2, it ignores unknown fields, but it logs them.
+// decodeLeniently is json.Unmarshal for an object. It ignores unknown fields, but it logs them.
 func (g gateway) decodeLeniently(r *http.Request, raw []byte, into any, known []string) error {
-	if decodeStrictly(raw, into) == nil {
-		return nil
+	err := json.Unmarshal(raw, into, knownFields)
+	if !errors.Is(err, json.ErrUnknownName) {
+		return err
 	}
-	var fields map[string]json.RawMessage
-	if err := cmp.Or(json.Unmarshal(raw, into), json.Unmarshal(raw, &fields)); err != nil {
+	var fields map[string]jsontext.Value
+	if err := cmp.Or(json.Unmarshal(raw, into, requestOptions), json.Unmarshal(raw, &fields, requestOptions)); err != nil {
 		return err
 	}
 	for name := range fields {
 		if !slices.ContainsFunc(known, func(k string) bool { return strings.EqualFold(k, name) }) {
-			g.warnIgnored(r, "the unknown field", name)
+			g.hourly(r.Pattern).Warn("a part of a request is ignored; correct the program that sent it", "request", r.Pattern,
+				"ignored", fmt.Sprintf("the unknown field %.100s", name), "client", r.RemoteAddr)
 		}
 	}
 	return nil
@@ -110,19 +117,21 @@ func (g gateway) decodeLeniently(r *http.Request, raw []byte, into any, known []
 
 // ackRequest is an element of "ack" in a request.
 type ackRequest struct {
-	ID       string  `json:"id"`
-	Result   *string `json:"result"`
-	Encoding string  `json:"resultEncoding"`
-	Failed   *string `json:"failed"` // why the job has failed for good
+	ID       string     `json:"id"`
+	Result   *exactText `json:"result"`
+	Encoding string     `json:"resultEncoding"`
+	Failed   *string    `json:"failed"` // why the job has failed for good
 }
 
 // ackCommands returns an ACKJOB for each job with a result or a failure, and one for all others.
-func ackCommands(items []json.RawMessage) (commands [][][]byte, err error) {
+func ackCommands(items []jsontext.Value) (commands [][][]byte, err error) {
 	plain := newCommand("ACKJOB")
 	for _, item := range items {
 		var one ackRequest
-		if json.Unmarshal(item, &one.ID) != nil && decodeStrictly(item, &one) != nil {
-			return nil, badRequest("an ack is an id, or an object with the strings id, result, resultEncoding and failed")
+		if json.Unmarshal(item, &one.ID) != nil {
+			if err := json.Unmarshal(item, &one, knownFields); err != nil {
+				return nil, badRequest("an ack is an id, or an object with the strings id, result, resultEncoding and failed: %s", fieldError(err))
+			}
 		}
 		if !jobID.MatchString(one.ID) {
 			return nil, errBadID(one.ID)
@@ -137,7 +146,7 @@ func ackCommands(items []json.RawMessage) (commands [][][]byte, err error) {
 			plain = append(plain, []byte(one.ID))
 			continue
 		}
-		result, err := one.result(item)
+		result, err := one.result()
 		if err != nil {
 			return nil, err
 		}
@@ -149,13 +158,10 @@ func ackCommands(items []json.RawMessage) (commands [][][]byte, err error) {
 	return commands, nil
 }
 
-// result returns the bytes of the result. item is the JSON of the request. It checks the limit of ACKJOB, so that no job of
+// result returns the bytes of the result. It checks the limit of ACKJOB, so that no job of
 // the request is changed if one result exceeds it.
-func (a *ackRequest) result(item json.RawMessage) ([]byte, error) {
-	if !keptText(item, *a.Result) {
-		return nil, badRequest("the result of %s is no Unicode text; send it as base64", a.ID)
-	}
-	result, err := (&body{*a.Result, a.Encoding}).bytes()
+func (a *ackRequest) result() ([]byte, error) {
+	result, err := (&body{string(*a.Result), a.Encoding}).bytes()
 	if len(result) > wire.MaxResult {
 		return nil, &problem{http.StatusRequestEntityTooLarge, "ERR", fmt.Sprintf("the result of %s exceeds %d bytes; nothing was done", a.ID, wire.MaxResult)}
 	}
@@ -171,23 +177,20 @@ type nackRequest struct {
 	Group  any    `json:"group"` // true lets the group rest; a job that is sent back whole has the key of its group here
 	Reason string `json:"reason"`
 
-	TTL      uint32  `json:"ttl"`
-	NewBody  *string `json:"newBody"` // a job that is sent back whole has "body", which changes nothing
-	Encoding string  `json:"newBodyEncoding"`
+	TTL      uint32     `json:"ttl"`
+	NewBody  *exactText `json:"newBody"` // a job that is sent back whole has "body", which changes nothing
+	Encoding string     `json:"newBodyEncoding"`
 }
 
-// revision returns the options TTL and BODY. item is the JSON of the request. Like ackRequest.result, it checks the limit of the command.
-func (f *nackRequest) revision(item json.RawMessage, limit int64) (options [][]byte, err error) {
+// revision returns the options TTL and BODY. Like ackRequest.result, it checks the limit of the command.
+func (f *nackRequest) revision(limit int64) (options [][]byte, err error) {
 	if f.TTL > 0 {
 		options = newCommand("TTL", fmt.Sprint(f.TTL))
 	}
 	if f.NewBody == nil {
 		return options, nil
 	}
-	if !keptText(item, *f.NewBody) {
-		return nil, badRequest("the new body of %s is no Unicode text; send it as base64", f.ID)
-	}
-	raw, err := (&body{*f.NewBody, f.Encoding}).bytes()
+	raw, err := (&body{string(*f.NewBody), f.Encoding}).bytes()
 	if int64(len(raw)) > limit {
 		return nil, &problem{http.StatusRequestEntityTooLarge, "ERR", fmt.Sprintf("the new body of %s exceeds max-job-size %d; nothing was done", f.ID, limit)}
 	}

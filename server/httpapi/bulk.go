@@ -2,6 +2,7 @@ package httpapi
 
 import (
 	"cmp"
+	"encoding/json/v2"
 	"net/http"
 	"slices"
 	"time"
@@ -85,8 +86,8 @@ func readIDs(w http.ResponseWriter, r *http.Request) ([]string, error) {
 	var in struct {
 		IDs []string `json:"ids"`
 	}
-	if err := decodeStrictly(raw, &in); err != nil {
-		return nil, badRequest(`it takes {"ids":[id, ...]}: %v`, err)
+	if err := json.Unmarshal(raw, &in, knownFields); err != nil {
+		return nil, badRequest(`it takes {"ids":[id, ...]}: %s`, fieldError(err))
 	}
 	if len(in.IDs) == 0 || len(in.IDs) > batchJobsMax {
 		return nil, badRequest("it takes 1 to %d ids, not %d", batchJobsMax, len(in.IDs))

@@ -38,12 +38,9 @@ func TestJSONEncodings(t *testing.T) {
 		{"application/json", "\ufeff" + clean},
 		{"application/json", "\ufeff\ufeff" + clean},
 		{"application/json", strings.Repeat(" ", 100) + clean},
-		{"application/json", encodeUTF16(clean)},
 		{"application/json", encodeUTF16("\ufeff" + clean)},
 		{"application/json; charset=utf-8", encodeUTF16("\ufeff" + clean)},
 		{"application/json; charset=utf-16", encodeUTF16(clean)},
-		{"application/json", encodeUTF32(clean)},
-		{"application/json; charset=utf-32", encodeUTF32("\ufeff" + clean)},
 		{"application/json; charset=windows-1252", "[\"one\",\"zw\xf6lf \x80\"]"},
 		{"application/json;charset=\"ISO-8859-1\"", "[\"one\",\"zw\xf6lf \x80\"]"},
 		{"application/json; charset=us-ascii", clean},
@@ -59,7 +56,7 @@ func TestJSONEncodings(t *testing.T) {
 		got := s.must(200, "POST", "/v1/queues/q/jobs:get?count=9", "").([]any)
 		require.Equal(t, []any{"one", "zwölf €"}, []any{field(got[0], "body"), field(got[1], "body")}, "%s %q", test.contentType, test.body)
 		ack := fmt.Sprintf(`{"ack":[%q,%q]}`, field(got[0], "id"), field(got[1], "id"))
-		for _, text := range []string{"\ufeff" + ack, encodeUTF16(ack)} {
+		for _, text := range []string{"\ufeff" + ack, encodeUTF16("\ufeff" + ack)} {
 			code, answer = s.send("POST", "/v1/jobs:ack", "", text)
 			require.Equal(t, 200, code, "%v", answer)
 		}
@@ -75,6 +72,7 @@ func TestOneJobOfJSON(t *testing.T) {
 		{"application/json", " {\"a\":1}\n", " {\"a\":1}\n"},
 		{"application/json", encodeUTF16("\ufeff{\"a\":\"é\"}"), "{\"a\":\"é\"}"},
 		{"application/json", "hello", "hello"},
+		{"application/json", "\ufeff\"\ufffd\"", "\"\ufffd\""},
 		{"text/plain; charset=utf-8", "\ufeff[\"a\"]", "\ufeff[\"a\"]"},
 		{"application/x-ndjson", "[1]\n[2]\n", "[1]\n[2]\n"},
 		{"", encodeUTF16("ab"), "a\x00b\x00"},
@@ -92,9 +90,18 @@ func TestInvalidJSON(t *testing.T) {
 	for _, test := range []struct{ contentType, body, want string }{
 		{"application/json", "{\"a\":\"\xe9\"}", "the JSON is not UTF-8; send it as UTF-8, or name its charset"},
 		{"application/json; charset=klingon", "[]", `the charset "klingon" of the Content-Type is not known`},
-		{"application/json", encodeUTF16("[\"a\"]") + "x", "not valid UTF-16"},
-		{"application/json", "\ufeff[\"\xff\"]", "not valid UTF-8"},
-		{"application/json; charset=shift_jis", "[\"\x81\"]", "not valid shift_jis"},
+		{"application/json", encodeUTF16("\ufeff[\"a\"]") + "x", "not valid in the encoding"},
+		{"application/json", encodeUTF16("\ufeff\"") + "\x00\xd8" + encodeUTF16("a\""), "not valid in the encoding"},
+		{"application/json", encodeUTF16("{}"), "the JSON is not UTF-8"},
+		{"application/json", encodeUTF32("{}"), "the JSON is not UTF-8"},
+		{"application/json; charset=utf-16", "\x00{\x00}", "the JSON is not UTF-8"},
+		{"application/json", `["\ufffd\ud800"]`, "job 0 of the batch: no text, and no object with body, encoding and group: it is no Unicode text"},
+		{"application/json", `["a",{"body":"\ud800"}]`, `"body": it is no Unicode text`},
+		{"application/json", `[{"bdy":"a"}]`, `"bdy": there is no such field`},
+		{"application/json", `[{"body":1}]`, `"body": it has the wrong type`},
+		{"application/json", `[{"body":"a","body":"b"}]`, `duplicate object member name "body"`},
+		{"application/json", "\ufeff[\"\xff\"]", "the JSON is not UTF-8"},
+		{"application/json; charset=shift_jis", "[\"\x81\"]", "not valid in the encoding"},
 		{"application/json", "[“a”]", "line 1: JSON has no '“' (U+201C) here"},
 		{"application/json", "[\"a\",\n\u00a0\"b\"]", `line 2: JSON has no '\u00a0' (U+00A0) here`},
 		{"application/json", "\u200b[\"a\"]", `line 1: JSON has no '\u200b' (U+200B) here`},

@@ -110,8 +110,8 @@ func (s *silentNodes) add(text string) {
 
 // addFrom reports whether an error says that nodes did not answer, and adds them.
 func (s *silentNodes) addFrom(err error) bool {
-	var fault Fault
-	if !errors.As(err, &fault) || !strings.HasPrefix(string(fault), "INCOMPLETE ") {
+	fault, ok := errors.AsType[Fault](err)
+	if !ok || !strings.HasPrefix(string(fault), "INCOMPLETE ") {
 		return false
 	}
 	s.add(string(fault))

@@ -61,7 +61,7 @@ func TestClusterOverHTTP(t *testing.T) {
 // The first node holds none of the jobs, and no request waits for the totals.
 func TestClusterScopeOverHTTP(t *testing.T) {
 	t.Parallel()
-	nodes := servertest.Cluster(t, 3, "--http-port", "any", "--command-scope", "cluster", "--appendonly", "yes")
+	nodes := servertest.Cluster(t, 3, "--http-port", "any")
 	s := &site{t: t, c: nodes[0].Dial(t)}
 	c := nodes[1].Dial(t)
 	add := func(queue string) string { return c.Job(queue, "x", "REPLICATE", "1") }

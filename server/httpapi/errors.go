@@ -45,12 +45,10 @@ func (f Fault) problem() *problem {
 
 // asProblem converts an error to a problem.
 func asProblem(err error) *problem {
-	var p *problem
-	var f Fault
-	switch {
-	case errors.As(err, &p):
+	if p, ok := errors.AsType[*problem](err); ok {
 		return p
-	case errors.As(err, &f):
+	}
+	if f, ok := errors.AsType[Fault](err); ok {
 		return f.problem()
 	}
 	return &problem{http.StatusServiceUnavailable, "ERR", err.Error()}

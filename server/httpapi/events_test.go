@@ -156,7 +156,7 @@ func TestNamesOfClientsStayText(t *testing.T) {
 
 func TestAdminPages(t *testing.T) {
 	t.Parallel()
-	s := start(t, "--appendonly", "yes", "--slowlog-log-slower-than", "0")
+	s := start(t, "--slowlog-log-slower-than", "0")
 	s.c.Do("CLIENT", "SETNAME", "me")
 	clients := field(s.must(200, "GET", "/v1/clients", ""), "clients").([]any)
 	require.Len(t, clients, 1)

@@ -9,6 +9,8 @@ import (
 	"net/url"
 	"slices"
 	"strings"
+
+	"golang.org/x/text/encoding"
 )
 
 // form has the parameters of a form in a request of RestMQ.
@@ -90,7 +92,7 @@ func (f *formReader) add(name string, value []byte) error {
 
 // encoded reads a form in the format of browsers and of curl -d.
 func (f *formReader) encoded(raw []byte) error {
-	text, _, err := decodeUnicode(raw)
+	text, err := decodeText(raw, encoding.Nop)
 	if err != nil {
 		return err
 	}

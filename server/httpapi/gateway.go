@@ -110,7 +110,7 @@ func readBody(w http.ResponseWriter, r *http.Request, limit int64) ([]byte, erro
 	if large, ok := errors.AsType[*http.MaxBytesError](err); ok {
 		return nil, &problem{http.StatusRequestEntityTooLarge, "ERR", fmt.Sprintf("the request exceeds %d bytes (%s)", large.Limit, limitSource(r, large.Limit))}
 	}
-	if refusal := Fault(""); errors.As(err, &refusal) {
+	if refusal, ok := errors.AsType[Fault](err); ok {
 		return nil, refusal
 	}
 	if err != nil {

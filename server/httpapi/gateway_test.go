@@ -129,7 +129,7 @@ func TestGatewayTokens(t *testing.T) {
 	}
 	first := get()
 	require.Equal(t, 300.0, field(s.must(200, "POST", "/v1/jobs/"+first+":working", ""), "retry"))
-	require.Equal(t, 1.0, field(s.must(200, "POST", "/v1/jobs/"+first+":nack", ""), "changed"))
+	require.Equal(t, 1.0, field(s.must(200, "POST", "/v1/jobs/"+first+":nack?delay=0", ""), "changed"))
 	second := get()
 	require.Equal(t, 0.0, field(s.must(200, "POST", "/v1/jobs/"+first+":nack", ""), "changed"))
 	s.must(404, "DELETE", "/v1/jobs/"+first, "")
@@ -221,7 +221,7 @@ func TestGatewayBatches(t *testing.T) {
 		fmt.Sprintf(`{"ack":[%q],"nack":[%q,{"id":%q,"delay":500,"free":true,"reason":"later"}]}`, ids[0], ids[1], ids[2]))
 	require.Equal(t, 200, code)
 	require.Equal(t, map[string]any{"acked": 1.0, "nacked": 2.0}, answer)
-	require.Equal(t, "queued", field(s.must(200, "GET", "/v1/jobs/"+ids[1], ""), "state"))
+	require.Equal(t, 1.0, field(s.must(200, "GET", "/v1/jobs/"+ids[1], ""), "nacks"))
 	require.Equal(t, 1.0, field(s.must(200, "GET", "/v1/jobs/"+ids[2], ""), "backingOff"))
 	require.Equal(t, "+in\r\n", s.c.Do("PAUSE", "q", "in"))
 	code, _ = s.send("POST", "/v1/queues/q/jobs", "application/json", `["x","y"]`)
@@ -264,9 +264,9 @@ func TestGatewayErrors(t *testing.T) {
 		"POST /v1/queues/q/jobs?delay=%zz":              `400 ERR a query that cannot be read`,
 		"POST /v1/queues/q:pause?bcast=maybe":           `400 ERR bcast is true or false`,
 		"GET /v1/nodes?colour=red":                      `400 ERR there is no parameter "colour"`,
-		"POST " + unknown + ":kick":                     `404 NOJOB this node does not know the job`,
-		"POST " + unknown + ":nack":                     `404 NOJOB this node does not know the job`,
-		"GET " + unknown:                                `404 NOJOB this node does not know the job`,
+		"POST " + unknown + ":kick":                     `404 NOJOB no node knows the job`,
+		"POST " + unknown + ":nack":                     `404 NOJOB no node knows the job`,
+		"GET " + unknown:                                `404 NOJOB no node knows the job`,
 	} {
 		method, path, _ := strings.Cut(request, " ")
 		code, answer := s.send(method, path, "", "")

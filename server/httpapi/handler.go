@@ -49,7 +49,6 @@ func New(b Broker, hourly func(subject string) *slog.Logger) *Server {
 // routeHandler checks the query of a request, converts JSON to UTF-8, and calls the function of the route.
 func (g gateway) routeHandler(route *route) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		r = g.tolerate(route, r)
 		err := route.check(r.URL)
 		if err == nil && route.takesJSON {
 			err = convertJSONBody(w, r, requestBytesMax)

@@ -81,8 +81,8 @@ func TestHealthAndReadiness(t *testing.T) {
 	code, _ = s.get("/healthz")
 	require.Equal(t, 200, code)
 	require.Equal(t, "+OK\r\n", s.c.Do("CLUSTER", "LEAVING", "no"))
-	require.Equal(t, "+OK\r\n", s.c.Do("CONFIG", "SET", "maxmemory", "1kb"))
 	id := s.c.Job("q", strings.Repeat("x", 900), "REPLICATE", "1")
+	require.Equal(t, "+OK\r\n", s.c.Do("CONFIG", "SET", "maxmemory", "1kb"))
 	code, body = s.get("/readyz")
 	require.Equal(t, 200, code, "consumers must get here to free memory")
 	require.Equal(t, "ok, but no jobs are added: it is out of memory: more than 95 per cent of maxmemory is used\n", body)
@@ -170,7 +170,7 @@ func TestMetrics(t *testing.T) {
 // The metrics that docs/alerts.yml and docs/grafana.json use exist.
 func TestMetricsInDocs(t *testing.T) {
 	t.Parallel()
-	nodes := servertest.Cluster(t, 2, "--http-port", "any", "--appendonly", "yes")
+	nodes := servertest.Cluster(t, 2, "--http-port", "any")
 	c := nodes[0].Dial(t)
 	c.Job("q", "b", "REPLICATE", "2", "SYNC", "2")
 	s := &site{t, c, ""}

@@ -1,11 +1,12 @@
 package httpapi
 
 import (
-	"bytes"
 	"encoding/base64"
-	"encoding/json"
+	jsonv1 "encoding/json"
+	"encoding/json/jsontext"
+	"encoding/json/v2"
 	"errors"
-	"io"
+	"fmt"
 	"strconv"
 	"strings"
 	"unicode/utf8"
@@ -38,25 +39,42 @@ func (b *body) bytes() ([]byte, error) {
 	return nil, badRequest("encoding %q: text and base64 are known", b.Encoding)
 }
 
-// decodeStrictly is json.Unmarshal, but refuses fields that it would ignore.
-func decodeStrictly(raw []byte, into any) error {
-	d := json.NewDecoder(bytes.NewReader(raw))
-	d.DisallowUnknownFields()
-	if err := d.Decode(into); err != nil {
-		return err
+// requestOptions match the names of fields in any case. Half of a surrogate pair becomes U+FFFD, because a worker that has
+// shortened a reason must still be able to report it. Fields that must not change are an exactText.
+var requestOptions = json.JoinOptions(json.MatchCaseInsensitiveNames(true), jsonv1.MatchCaseSensitiveDelimiter(true), jsontext.AllowInvalidUTF8(true))
+
+// knownFields are the requestOptions that refuse unknown fields.
+var knownFields = json.JoinOptions(requestOptions, json.RejectUnknownMembers(true))
+
+// exactText is a JSON string that is stored as it was sent, or refused.
+type exactText string
+
+var errNoUnicode = errors.New("it is no Unicode text; send other bytes as base64, or a group as the parameter group")
+
+func (t *exactText) UnmarshalJSON(value []byte) error {
+	err := json.Unmarshal(value, (*string)(t))
+	if _, invalid := errors.AsType[*jsontext.SyntacticError](err); invalid {
+		return errNoUnicode
 	}
-	if _, err := d.Token(); !errors.Is(err, io.EOF) {
-		return errors.New("more follows after the JSON")
-	}
-	return nil
+	return err
 }
 
-// keptText reports whether decoding has left a text in the JSON item unchanged. The package json replaces invalid
-// characters by U+FFFD.
-func keptText(item []byte, text string) bool {
-	replaced := strings.ContainsRune(text, utf8.RuneError) &&
-		!bytes.ContainsRune(item, utf8.RuneError) && !bytes.Contains(bytes.ToLower(item), []byte(`\ufffd`))
-	return !replaced && utf8.Valid(item)
+// fieldError rewords an error of json.Unmarshal, which names the types of Go.
+func fieldError(err error) string {
+	wrong, ok := errors.AsType[*json.SemanticError](err)
+	if !ok {
+		return strings.TrimPrefix(err.Error(), "jsontext: ")
+	}
+	reason := "it has the wrong type, or is out of range"
+	if errors.Is(err, json.ErrUnknownName) {
+		reason = "there is no such field"
+	} else if errors.Is(err, errNoUnicode) {
+		reason = errNoUnicode.Error()
+	}
+	if wrong.JSONPointer == "" {
+		return reason
+	}
+	return fmt.Sprintf("%.100q: %s", wrong.JSONPointer[1:], reason)
 }
 
 // displayQueue returns the name of a queue for people. If that differs from the name, because the name is not valid

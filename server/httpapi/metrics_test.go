@@ -48,7 +48,7 @@ func disconnectWhileReading(t *testing.T, srv *servertest.Server, queue string) 
 // Counters never fall while the broker runs. If one fell, Prometheus would assume a restart and count everything again.
 func TestCountersNeverFall(t *testing.T) {
 	t.Parallel()
-	srv := servertest.Start(t, "--http-port", "any", "--appendonly", "yes")
+	srv := servertest.Start(t, "--http-port", "any")
 	c := srv.Dial(t)
 	s := &site{t, c, ""}
 	const jobs = 16

@@ -22,7 +22,7 @@ var rareFields = []string{"aof.error", "aof.full", "eventTotals.incomplete", "jo
 // Real answers fit the OpenAPI document, and the document has no operation or field without such an answer.
 func TestOpenAPIAnswers(t *testing.T) {
 	servertest.Virtual(t, func(t *testing.T) {
-		node := servertest.Start(t, "--http-port", "any", "--beanstalk-port", "any", "--appendonly", "yes",
+		node := servertest.Start(t, "--http-port", "any", "--beanstalk-port", "any",
 			"--slowlog-log-slower-than", "0", "--queue", "configured", "ACTIVE", "2")
 		k := newContract(t, node.Dial(t))
 		a := k.at(node)

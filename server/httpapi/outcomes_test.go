@@ -16,9 +16,9 @@ func TestYieldAndFail(t *testing.T) {
 		require.Equal(t, []any{id, 0.0}, []any{field(job, "id"), field(job, "kicks")})
 	}
 	requireNext(first)
-	s.must(200, "POST", "/v1/jobs/"+first+":nack?yield=true", "")
+	s.must(200, "POST", "/v1/jobs/"+first+":nack?yield=true&delay=0", "")
 	requireNext(second)
-	s.postJSON(200, "/v1/jobs:ack", map[string]any{"nack": []any{map[string]any{"id": second, "yield": true}}})
+	s.postJSON(200, "/v1/jobs:ack", map[string]any{"nack": []any{map[string]any{"id": second, "yield": true, "delay": 0}}})
 	requireNext(first)
 
 	s.postJSON(400, "/v1/jobs:ack", map[string]any{"ack": []any{map[string]any{"id": first, "failed": "why", "result": "x"}}})

@@ -52,11 +52,11 @@ func errParameter(name, verb string, known []string) error {
 
 // cutVerb splits "name:verb". ok is false if there is no verb, or another one.
 func cutVerb(name string, verbs ...string) (what, verb string, ok bool) {
-	i := strings.LastIndexByte(name, ':')
-	if i < 0 || !slices.Contains(verbs, name[i+1:]) {
+	what, verb, ok = strings.CutLast(name, ":")
+	if !ok || !slices.Contains(verbs, verb) {
 		return name, "", false
 	}
-	return name[:i], name[i+1:], true
+	return what, verb, true
 }
 
 // parameters returns the query parameters. Names are in lower case. Spaces around names and values are removed, because
@@ -72,7 +72,7 @@ func trimmed(exact map[string]string) map[string]string {
 	return m
 }
 
-// exactParameters returns the last value of each query parameter. It keeps spaces, for values that are compared with the texts of
+// exactParameters returns the value of each query parameter. It keeps spaces, for values that are compared with the texts of
 // users.
 func exactParameters(r *http.Request) map[string]string {
 	m := map[string]string{}

@@ -2,6 +2,8 @@ package httpapi
 
 import (
 	"encoding/json"
+	"encoding/json/jsontext"
+	jsonv2 "encoding/json/v2"
 	"errors"
 	"fmt"
 	"net/http"
@@ -96,7 +98,7 @@ func (g gateway) add(w http.ResponseWriter, r *http.Request) {
 
 // addBatch adds the jobs of a JSON array. Each element is a text, or an object with a body.
 func (g gateway) addBatch(w http.ResponseWriter, r *http.Request, raw []byte) {
-	var list []json.RawMessage
+	var list []jsontext.Value
 	if err := json.Unmarshal(raw, &list); err != nil {
 		writeError(w, badRequest("a batch is a JSON array of texts, or of objects with body and encoding: %v; to add a job that is no batch, send it as application/octet-stream", syntaxError(raw, err)))
 		return
@@ -146,30 +148,25 @@ func (g gateway) addBatch(w http.ResponseWriter, r *http.Request, raw []byte) {
 }
 
 // readBatchItem returns the body of one element of a batch, and its own options of ADDJOB.
-func readBatchItem(item json.RawMessage) (raw []byte, options [][]byte, err error) {
+func readBatchItem(item jsontext.Value) (raw []byte, options [][]byte, err error) {
 	var one struct {
-		Body     *string
+		Body     *exactText
 		Encoding string
-		Group    *string
+		Group    *exactText
 	}
-	var text *string
-	if json.Unmarshal(item, &text) == nil {
-		one.Body = text
-	} else if err := decodeStrictly(item, &one); err != nil {
-		return nil, nil, fmt.Errorf("no text, and no object with body, encoding and group: %w", err)
+	var into any = &one
+	if item.Kind() == jsontext.KindString {
+		into = &one.Body
+	}
+	if err := jsonv2.Unmarshal(item, into, knownFields); err != nil {
+		return nil, nil, fmt.Errorf("no text, and no object with body, encoding and group: %s", fieldError(err))
 	}
 	if one.Body == nil {
 		return nil, nil, errors.New("no text, and no object with a body")
 	}
-	if !keptText(item, *one.Body) {
-		return nil, nil, errors.New("it is no Unicode text; send it as base64")
-	}
 	if one.Group != nil {
-		if !keptText(item, *one.Group) {
-			return nil, nil, errors.New("its group is no Unicode text; send it as the parameter group")
-		}
-		options = newCommand("GROUP", *one.Group)
+		options = newCommand("GROUP", string(*one.Group))
 	}
-	raw, err = (&body{*one.Body, one.Encoding}).bytes()
+	raw, err = (&body{string(*one.Body), one.Encoding}).bytes()
 	return raw, options, err
 }

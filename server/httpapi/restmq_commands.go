@@ -7,6 +7,8 @@ import (
 	"io"
 	"net/http"
 	"strings"
+
+	"golang.org/x/text/encoding"
 )
 
 // mqRequest is a command in JSON.
@@ -17,7 +19,7 @@ type mqRequest struct {
 
 // isCommand reports whether the body of a request is a JSON object, and no form.
 func isCommand(raw []byte) bool {
-	text, _, err := decodeUnicode(raw)
+	text, err := decodeText(raw, encoding.Nop)
 	return err == nil && bytes.HasPrefix(bytes.TrimSpace(text), []byte("{"))
 }
 
@@ -100,9 +102,13 @@ func (g gateway) mqExecute(w http.ResponseWriter, r *http.Request, raw []byte, e
 	}
 	switch strings.ToLower(in.Cmd) {
 	case "add":
-		var text string
-		if json.Unmarshal(in.Value, &text) != nil {
-			text = string(in.Value) // an object stays as it is
+		var text exactText
+		switch err := json.Unmarshal(in.Value, &text); {
+		case errors.Is(err, errNoUnicode):
+			mqWriteError(w, badRequest("the value is no Unicode text; send it to /q/{queue} as a form"))
+			return
+		case err != nil:
+			text = exactText(in.Value) // an object stays as it is
 		}
 		key, err := g.mqPut(r, in.Queue, []byte(text), nil)
 		if err != nil {

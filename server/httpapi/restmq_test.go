@@ -135,7 +135,7 @@ func TestRestMQForms(t *testing.T) {
 		{"/queue", form, "body=" + url.QueryEscape("\ufeff"+order), "a;b & c"},
 		{"/queue", form, "msg=" + url.QueryEscape(order), "a;b & c"},
 		{"/queue", form, "\ufeff" + order, "a;b & c"},
-		{"/queue", "application/json", encodeUTF16(order), "a;b & c"},
+		{"/queue", "application/json", encodeUTF16("\ufeff" + order), "a;b & c"},
 		{"/queue", "application/json; charset=latin1", "{\"cmd\":\"add\",\"queue\":\"q\",\"value\":\"\xe9\"}", "é"},
 	} {
 		s.restMQ(200, "POST", test.path, test.contentType, test.body)
@@ -153,6 +153,7 @@ func TestRestMQForms(t *testing.T) {
 		{"/control/q", form, "status=100%", "parameter status of the form cannot be read"},
 		{"/queue", form, "body=%zz", "parameter body of the form cannot be read"},
 		{"/queue", form, `{"cmd":“add”}`, "line 1: JSON has no '“' (U+201C) here"},
+		{"/queue", form, `{"cmd":"add","queue":"q","value":"\ud800"}`, "no Unicode text"},
 		{"/queue", form, `{"cmd":"add"}`, "there is no queue"},
 	} {
 		require.Contains(t, s.restMQ(400, "POST", test.path, test.contentType, test.body)["error"], test.want, test.body)

@@ -108,6 +108,8 @@ func TestParametersThatWouldBeIgnored(t *testing.T) {
 		job + ":nack?cluster=true":                        `no parameter "cluster" for :nack`,
 		job + ":working?cluster=1":                        `for :working; known are: newbody, progress`,
 		"POST /v1/queues/q:purge?reason=x":                `no parameter "reason" for :purge`,
+		job + ":bury?delay=5":                             `no parameter "delay" for :bury`,
+		"POST /v1/queues/q/jobs?priority=1&priority=7":    `"priority" has several values`,
 		"POST /v1/jobs:kick?cluster=1":                    `it takes none`,
 		"POST /v1/queues/q:kick?reason=a&Reason=b":        `"reason" has several values`,
 		"POST /v1/queues/q:kick?bcast=true&cluster=false": `mean the same`,

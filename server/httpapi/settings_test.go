@@ -226,6 +226,6 @@ func TestExpiredElsewhere(t *testing.T) {
 		expired = field(data["node"], "expired")
 	}
 	require.Equal(t, []any{[]any{"q"}, []any{1.0}}, []any{column(expired, "name"), column(expired, "jobs")})
-	queue := s.must(200, "GET", "/v1/queues/q", "")
+	queue := s.must(200, "GET", "/v1/queues/q?local=true", "")
 	require.Equal(t, []any{0.0, 1.0}, []any{field(queue, "expired"), field(field(queue, "cluster"), "expired")})
 }
