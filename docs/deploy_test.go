@@ -211,7 +211,7 @@ func TestSystemd(t *testing.T) {
 	require.Equal(t, dir, "/var/lib/"+unit["StateDirectory"])
 	cfg := load(t, command, map[string]string{file: string(conf)}, dir)
 	require.Equal(t, []string{"127.0.0.1"}, cfg.Bind)
-	require.Contains(t, string(conf), "\nprofile production\n")
+	require.True(t, cfg.AppendOnly)
 	allowed, err := strconv.Atoi(unit["TimeoutStopSec"])
 	require.NoError(t, err)
 	require.Greater(t, allowed, longestStop(cfg))

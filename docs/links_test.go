@@ -45,14 +45,11 @@ func TestLinksWithReleaseReadme(t *testing.T) {
 	require.Empty(t, brokenLinks(files, pages))
 }
 
-// stubs are the pages that only point to their new place. Error messages of released programs name them.
-var stubs = []string{"docs/cluster.md", "docs/commands.md", "docs/configuration.md", "docs/lists.md", "docs/sorted-sets.md"}
-
 func TestIndexListsEveryPage(t *testing.T) {
 	t.Parallel()
 	const index = "docs/README.md"
 	pages := markdown(t)
-	listed := append([]string{"README.md", index}, stubs...)
+	listed := []string{"README.md", index}
 	for _, link := range links(pages[index]) {
 		listed = append(listed, path.Join("docs", link))
 	}
@@ -64,7 +61,7 @@ func TestIndexListsEveryPage(t *testing.T) {
 // mentionedPage matches the path of a page in a message or a comment, with its anchor.
 var mentionedPage = regexp.MustCompile(`\bdocs/[\w/-]+\.md(#[\w-]+)?`)
 
-// The pages that the source names exist, and are not stubs.
+// The pages that the source names exist.
 func TestSourceNamesRealPages(t *testing.T) {
 	t.Parallel()
 	files := os.DirFS(root)
@@ -87,7 +84,6 @@ func TestSourceNamesRealPages(t *testing.T) {
 	for mention, source := range mentions {
 		page, fragment, _ := strings.Cut(mention, "#")
 		require.NotEmpty(t, pages[page], "%s names %s", source, mention)
-		require.NotContains(t, stubs, page, "%s names %s", source, mention)
 		if fragment != "" {
 			require.Contains(t, headings(pages[page]), fragment, "%s names %s", source, mention)
 		}

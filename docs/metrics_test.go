@@ -197,7 +197,7 @@ func TestBacklogAlert(t *testing.T) {
 // The other alerts fire when they should, and not before.
 func TestAlerts(t *testing.T) {
 	t.Parallel()
-	nodes := servertest.Cluster(t, 2, "--http-port", "any", "--appendonly", "yes", "--maxmemory", "1mb")
+	nodes := servertest.Cluster(t, 2, "--http-port", "any", "--maxmemory", "1mb")
 	c := nodes[0].Dial(t)
 	other := nodes[1].Dial(t)
 	p := watch(t, c, other)
@@ -313,7 +313,7 @@ func TestAlertsOfSettings(t *testing.T) {
 // Each expression of the Grafana dashboard finds something, when there is something.
 func TestPanels(t *testing.T) {
 	t.Parallel()
-	nodes := servertest.Cluster(t, 2, "--http-port", "any", "--appendonly", "yes", "--maxmemory", "64mb")
+	nodes := servertest.Cluster(t, 2, "--http-port", "any", "--maxmemory", "64mb")
 	c := nodes[0].Dial(t)
 	work := func() {
 		for range 10 {
@@ -346,7 +346,7 @@ func TestPanels(t *testing.T) {
 // the configuration that alerts.yml asks for is one.
 func TestPrometheusTakesIt(t *testing.T) {
 	t.Parallel()
-	c := servertest.Start(t, "--http-port", "any", "--appendonly", "yes").Dial(t)
+	c := servertest.Start(t, "--http-port", "any").Dial(t)
 	for _, name := range []string{"mail", "", "\xff", `"\xff"`, "a\nb", "\x00"} {
 		c.Job(name, "x", "REPLICATE", "1")
 	}

@@ -125,9 +125,9 @@ func TestShop(t *testing.T) {
 		})
 	})
 
-	t.Run("has a small production broker on loopback", func(t *testing.T) {
+	t.Run("has a small broker with an AOF on loopback", func(t *testing.T) {
 		c := servertest.Dial(t, shop.broker)
-		for directive, value := range map[string]string{"profile": "production", "bind": "127.0.0.1", "maxmemory": "67108864"} {
+		for directive, value := range map[string]string{"appendonly": "yes", "bind": "127.0.0.1", "maxmemory": "67108864"} {
 			require.Equal(t, value, c.Fields("CONFIG", "GET", directive)[directive])
 		}
 	})

@@ -123,7 +123,7 @@ func packages(t *testing.T) string {
 // runWorker saves a program as file, and runs it with the command that prepare returns. It must print the job "to ann"
 // of the queue mail, acknowledge it, and end on SIGTERM.
 func runWorker(t *testing.T, file, text string, prepare func(file string) []string) {
-	p := servertest.Exec(t, "--profile", "production")
+	p := servertest.Exec(t)
 	c := p.Dial(t)
 	if !regexp.MustCompile(`\bann\b`).MatchString(text) { // the program adds no job itself
 		c.Job("mail", "to ann")

@@ -56,11 +56,11 @@ var withOwnTest = []string{tutorial, productionPage, backupPage, clusterPage, re
 
 // setup has the commands that a page expects to have run before.
 var setup = map[string]string{
-	"docs/operate/memory.md":          "disqo --profile production",
-	"docs/operate/troubleshooting.md": "disqo --profile production; redis-cli -p 7711 -r 3 ADDJOB mail hello 0; redis-cli -p 7711 PAUSE mail out",
-	"docs/reference/aof.md":           "disqo --appendonly yes; redis-cli -p 7711 ADDJOB mail hello 0; stop 7711",
-	"docs/operate/security.md":        "OLD=the-old-secret-of-all-nodes NEW=the-new-secret-of-all-nodes; disqo --profile production --cluster-secret $OLD",
-	"docs/migrate/disque.md":          `for d in a b c; do mkdir $d; gunzip -c "$root/cmd/disqo/importer/disqueaof/testdata/stopped.aof.gz" >$d/disque.aof; done; disqo --profile production`,
+	"docs/operate/memory.md":          "disqo",
+	"docs/operate/troubleshooting.md": "disqo; redis-cli -p 7711 -r 3 ADDJOB mail hello 0; redis-cli -p 7711 PAUSE mail out",
+	"docs/reference/aof.md":           "disqo; redis-cli -p 7711 ADDJOB mail hello 0; stop 7711",
+	"docs/operate/security.md":        "OLD=the-old-secret-of-all-nodes NEW=the-new-secret-of-all-nodes; disqo --cluster-secret $OLD",
+	"docs/migrate/disque.md":          `for d in a b c; do mkdir $d; gunzip -c "$root/cmd/disqo/importer/disqueaof/testdata/stopped.aof.gz" >$d/disque.aof; done; disqo`,
 }
 
 // shorter replaces options that take too long for a test.
@@ -107,7 +107,7 @@ go() {
 		[[ $2 == ./cmd/* ]]
 		"${2#./cmd/}" "${@:3}"
 		;;
-	install) # without the profile, with which it takes minutes; the release step of .ci/run compiles with it
+	install) # without the CPU profile, with which it takes minutes; the release step of .ci/run compiles with it
 		[[ -f $root/${2#-pgo=} ]]
 		(cd "$root" && command go install "${@:3}")
 		;;
@@ -155,7 +155,7 @@ func TestConsole(t *testing.T) {
 			if block.lang != "console" {
 				continue
 			}
-			if page == "README.md" && needsDocker(page, block.text) {
+			if needsDocker(page, block.text) {
 				script += "until grep -q 'mail to bob' worker.out; do sleep 0.05; done\n"
 				script += "stop 7711\n" // as the reader does, so no later block can use that broker
 			}
@@ -202,7 +202,7 @@ until grep -q 'mail to ann' worker.out; do sleep 0.05; done
 
 // needsDocker reports whether a block is left to server/tests/compose.
 func needsDocker(page, block string) bool {
-	return (page == "README.md" || page == "docs/reference/older-versions.md") && strings.Contains(block, "docker ")
+	return page == "README.md" && strings.Contains(block, "docker ")
 }
 
 // listed reports whether a block starts with a key of the list.

@@ -31,18 +31,13 @@ type tool struct {
 	env  []string
 }
 
-// broker starts a broker. At the end of the test it must exit with 0, without warnings in its log. Only the warning
-// about lost jobs is allowed.
+// broker starts a broker. At the end of the test it must exit with 0, without warnings in its log.
 func broker(t *testing.T, directives ...string) *servertest.Process {
 	t.Helper()
 	p := servertest.Exec(t, directives...)
 	t.Cleanup(func() {
 		require.Equal(t, 0, p.Terminate(t), "exit code")
-		for line := range strings.Lines(p.Log()) {
-			if !strings.Contains(line, "all jobs are lost") {
-				require.NotRegexp(t, `level=(WARN|ERROR)`, line)
-			}
-		}
+		require.NotRegexp(t, `level=(WARN|ERROR)`, p.Log())
 	})
 	return p
 }

@@ -23,7 +23,7 @@ func TestNodeJSWorkerKeepsBytesAndStopsAtFrozenNode(t *testing.T) {
 	require.NoError(t, err)
 	block := regexp.MustCompile("(?s)```js\n(.*?)```").FindSubmatch(page)
 	require.NotNil(t, block)
-	p := servertest.Exec(t, "--profile", "production")
+	p := servertest.Exec(t)
 	dir := t.TempDir()
 	node := servertest.BuildNodePackage(t, dir)
 	file := filepath.Join(dir, "worker.mjs")

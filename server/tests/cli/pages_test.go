@@ -41,7 +41,7 @@ func TestPages(t *testing.T) {
 			}
 		}
 	}
-	require.GreaterOrEqual(t, tested, 7, "scripts")
+	require.GreaterOrEqual(t, tested, 25, "scripts")
 }
 
 // pageServers start the servers that pages use, and return their ports.

@@ -3,9 +3,7 @@
 package cli_test
 
 import (
-	"os"
 	"os/exec"
-	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -19,7 +17,7 @@ func TestReleaseReadme(t *testing.T) {
 	blocks := consoleBlocks(t, ".ci/release-readme.in")
 	firstJob := slices.IndexFunc(blocks, func(block string) bool { return strings.Contains(block, "ACKJOB") })
 	require.NotEqual(t, -1, firstJob, "no block acknowledges a job")
-	out := redisCLI(t, broker(t, "--profile", "production")).shell(blocks[firstJob])
+	out := redisCLI(t, broker(t)).shell(blocks[firstJob])
 	require.Regexp(t, `^mail\n`+jobID+`\nhello\n1$`, out)
 }
 
@@ -33,34 +31,6 @@ func (c tool) shell(lines string) string {
 	return strings.TrimSuffix(string(out), "\n")
 }
 
-// guidePage matches the paths of the guides, which describe a broker with the production profile.
-var guidePage = regexp.MustCompile(`^docs/(start|develop|operate|migrate)/`)
-
-// TestGuides executes the sh blocks of the guides as TestPages does, but with the production profile. The brokers
-// inherit it from the environment, so this test cannot run in parallel.
-func TestGuides(t *testing.T) {
-	t.Setenv("DISQO_PROFILE", "production")
-	require.Equal(t, "profile\nproduction\n", redisCLI(t, broker(t)).run("", "CONFIG", "GET", "profile"))
-	tested := 0
-	for _, page := range documents(t) {
-		if !guidePage.MatchString(page) {
-			continue
-		}
-		text, err := os.ReadFile("../../../" + page)
-		require.NoError(t, err)
-		for section := range strings.SplitSeq(string(text), "\n## ") {
-			title, _, _ := strings.Cut(section, "\n")
-			blocks, err := pageBlocks(section)
-			require.NoError(t, err, page)
-			tested += len(blocks)
-			for server, commands := range blocks {
-				t.Run(page+"/"+title+"/"+server, func(t *testing.T) { runPage(t, commands, pageServers[server](t)) })
-			}
-		}
-	}
-	require.GreaterOrEqual(t, tested, 20, "scripts")
-}
-
 // TestRetriesGuide executes the example of dead jobs as one script.
 func TestRetriesGuide(t *testing.T) {
 	t.Parallel()
@@ -71,7 +41,7 @@ func TestRetriesGuide(t *testing.T) {
 		}
 	}
 	require.NotEmpty(t, script)
-	cli := redisCLI(t, broker(t, "--profile", "production"))
+	cli := redisCLI(t, broker(t))
 	lines := strings.Split(cli.shell(script), "\n")
 	next := func(want ...string) {
 		t.Helper()

@@ -52,7 +52,7 @@ func runUntilReceipt(t *testing.T, worker *exec.Cmd) {
 
 func TestTasksPage(t *testing.T) {
 	t.Parallel()
-	p := servertest.Exec(t, "--profile", "production")
+	p := servertest.Exec(t)
 	dir := t.TempDir()
 	programs := blocksOf(t, tasksPage, "python", p.Addr)
 	require.Len(t, programs, 3)
@@ -74,7 +74,7 @@ func TestTasksInGo(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
 	file := filepath.Join(dir, "shop.go")
-	require.NoError(t, os.WriteFile(file, []byte(blocksOf(t, "client/task/README.md", "go", servertest.Exec(t, "--profile", "production").Addr)[0]), 0o600))
+	require.NoError(t, os.WriteFile(file, []byte(blocksOf(t, "client/task/README.md", "go", servertest.Exec(t).Addr)[0]), 0o600))
 	servertest.Build(t, "", dir, file)
 	runUntilReceipt(t, exec.CommandContext(t.Context(), filepath.Join(dir, "shop")))
 }

@@ -46,7 +46,7 @@ func TestWorkersPageFirstWorker(t *testing.T) {
 // A second worker continues with the row after the last one that the stopped worker has imported.
 func TestWorkersPageContinuesAfterStop(t *testing.T) {
 	t.Parallel()
-	p := servertest.Exec(t, "--profile", "production")
+	p := servertest.Exec(t)
 	p.Dial(t).Job("imports", "0")
 	first, before := startExample(t, resumingWorker, p.Addr)
 	servertest.Until(t, "the import has begun", waitTimeout, func() bool { return before.Has("row 0\n") })
@@ -62,7 +62,7 @@ func TestWorkersPageContinuesAfterStop(t *testing.T) {
 // The hooks see a failure in their worker. The listener also hears of a job that no worker has seen.
 func TestWorkersPageReportsDeadJobs(t *testing.T) {
 	t.Parallel()
-	p := servertest.Exec(t, "--profile", "production")
+	p := servertest.Exec(t)
 	c := p.Dial(t)
 	_, heard := startExample(t, deadJobListener, p.Addr)
 	servertest.Until(t, "the listener has subscribed", waitTimeout, func() bool { return strings.Contains(c.Do("PUBSUB", "CHANNELS"), "exports") })
