@@ -2,9 +2,6 @@
 #
 #     docker compose up         # or docker-compose, from 1.29 on
 #     docker compose down       # keeps the jobs; down -v deletes them
-#
-# Are your containers named like disqo-disqo-1? Then they belong to docker/docker-compose.yml, and so do their jobs.
-# Do not remove them as orphans. The first lines of that file say how to go on.
 x-node: &node
   image: ${DISQO_IMAGE:-disqo}
   # The cluster bus is not published, so it needs no secret: whoever reaches it also reaches the port for clients, which
@@ -22,8 +19,6 @@ x-node: &node
     - "no"
     - --cluster-secret
     - "${DISQO_CLUSTER_SECRET:-}"
-  environment:
-    - DISQO_PROFILE # set it to production for a new cluster
   networks:
     default:
       aliases: [disqo] # one host name for all nodes
@@ -73,10 +68,3 @@ volumes:
   data1:
   data2:
   data3:
-
-# Docker ignores this option, but Compose sees that a network of docker/docker-compose.yml lacks it. So it stops, instead
-# of starting an empty cluster beside the one that has the jobs. Compose 2 stops only while that cluster runs.
-networks:
-  default:
-    driver_opts:
-      "STOP: your jobs belong to the other Compose file, see docker/docker-compose.yml": "1"

@@ -1,7 +1,6 @@
 # A cluster that can scale. Its ports change at each start, and `down` leaves its jobs behind. See docs/operate/cluster.md.
 #
-# To use this file, or to go on with containers that are named like disqo-disqo-1, put these lines into the .env at the
-# top of the repository, beside DISQO_CLUSTER_SECRET:
+# To use this file, put these lines into the .env at the top of the repository, beside DISQO_CLUSTER_SECRET:
 #
 #     COMPOSE_FILE=docker/docker-compose.yml    # append :docker-compose.override.yml if you have that file
 #     COMPOSE_PROJECT_NAME=disqo                # the first part of the containers' names
@@ -24,8 +23,6 @@ services:
       - "11300"
       - --cluster-secret
       - "${DISQO_CLUSTER_SECRET:?set it in .env, as the first lines of docker/docker-compose.yml say}"
-    environment:
-      - DISQO_PROFILE # set it to production for a new cluster
     # Each container takes a free port of the range, on this machine only: there
     # is no password. Set one before you publish it to others.
     ports:

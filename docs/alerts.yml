@@ -125,7 +125,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: 'Jobs of {{ or $labels.queue "a queue that the log names" }} expired before they were done'
-          description: "If the queue has ONEXPIRE dead, as ordinary queues do with the production profile, KICK queues them again. Otherwise they are lost, and that setting saves the rest of the backlog. Then add workers. A higher TTL helps only new jobs."
+          description: "If the queue has ONEXPIRE dead, as ordinary queues do by default, KICK queues them again. Otherwise they are lost, and that setting saves the rest of the backlog. Then add workers. A higher TTL helps only new jobs."
       # A breaker does not show while all jobs back off, so one sample in five minutes is enough.
       - alert: DisqoBreakerOpen
         expr: max by (job, queue) (max_over_time(disqo_queue_waits_for{reason="breaker"}[5m])) == 1

@@ -21,12 +21,9 @@ func TestFullNodeAdmitsWhatDoesNotGrow(t *testing.T) {
 	require.Equal(t, "$1\r\n3\r\n", c.Do("ZINCRBY", "set", "1", "known"))
 	require.Equal(t, ok, c.Do("LSET", "list", "0", "new"))
 
-	const released = "OOM command not allowed"
-	require.Contains(t, c.Do("ZADD", "set", "4", "known", "5", "new"), released)
-	require.Contains(t, c.Do("ZADD", "other", "1", "new"), released)
-	require.Contains(t, c.Do("LSET", "list", "0", strings.Repeat("x", 1000)), released)
-	require.Contains(t, c.Do("ADDJOB", "q", "body", "0"), released)
-
-	require.Equal(t, ok, c.Do("CONFIG", "SET", "maxmemory-fair", "yes"))
+	const refused = "-OOM no room in the queue"
+	require.Contains(t, c.Do("ZADD", "set", "4", "known", "5", "new"), refused)
+	require.Contains(t, c.Do("ZADD", "other", "1", "new"), refused)
+	require.Contains(t, c.Do("LSET", "list", "0", strings.Repeat("x", 1000)), refused)
 	require.Contains(t, c.Do("ADDJOB", "q", "body", "0"), `OOM no room in the queue "q": this node is out of memory`)
 }

@@ -13,7 +13,7 @@ import (
 
 func TestDeletedDeadJobsAreLoggedTogether(t *testing.T) {
 	servertest.Virtual(t, func(t *testing.T) {
-		srv := servertest.Start(t, "--profile", "production")
+		srv := servertest.Start(t)
 		c := srv.Dial(t)
 		c.Expect("OK", "QSET mail ONEXPIRE drop")
 		for range 50 {
@@ -28,7 +28,7 @@ func TestDeletedDeadJobsAreLoggedTogether(t *testing.T) {
 
 func TestRefusalNamesReservedKeys(t *testing.T) {
 	t.Parallel()
-	c := servertest.Start(t, "--maxmemory-fair", "yes", "--maxmemory", "256kb").Dial(t)
+	c := servertest.Start(t, "--maxmemory", "256kb").Dial(t)
 	for i := 0; ; i++ {
 		reply := c.Do("ADDJOB", "q", "b", "0", "UNIQUE", strconv.Itoa(i), "FOR", "3600")
 		if strings.HasPrefix(reply, "-") {

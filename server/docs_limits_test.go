@@ -194,7 +194,7 @@ func TestDocsMemoryCosts(t *testing.T) {
 	for name, cells := range rows {
 		for column, size := range []int{1, 3} {
 			servertest.RunVirtual(t, name+" on "+strconv.Itoa(size), func(t *testing.T) {
-				c := servertest.Cluster(t, size, "--profile", "production")[0].Dial(t)
+				c := servertest.Cluster(t, size)[0].Dial(t)
 				c.Job("q", "body", "UNIQUE", "first")
 				for _, cost := range memoryCosts[name] {
 					require.Equal(t, figure(t, cells[column]), cost(c))

@@ -144,7 +144,7 @@ func TestReplacementHasItsOwnAge(t *testing.T) {
 		"MAXDELAY": {"DELAY 5000", "DELAY 100 MAXDELAY 5"},
 	} {
 		servertest.RunVirtual(t, name, func(t *testing.T) {
-			nodes := servertest.Cluster(t, 2, "--profile", "production")
+			nodes := servertest.Cluster(t, 2)
 			c := nodes[0].Dial(t)
 			replace(c, "old", strings.Fields(options.old)...)
 			time.Sleep(30 * time.Second)
@@ -152,7 +152,7 @@ func TestReplacementHasItsOwnAge(t *testing.T) {
 			time.Sleep(5 * time.Second)
 			requireAge(t, c, id, 5)
 
-			imported := servertest.Start(t, "--profile", "production")
+			imported := servertest.Start(t)
 			require.Equal(t, "a", outcomeLetters(t, imported.Dial(t), sectionLines(t, c, "JOBS")))
 			requireAge(t, imported.Dial(t), id, 5)
 			imported.Kill(t)

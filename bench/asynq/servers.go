@@ -58,7 +58,7 @@ type servers struct {
 	stopRelay func()   // nil: there is none
 }
 
-// start starts Disqo with the production profile, or Redis with an AOF. Further servers are nodes of the cluster, or replicas for
+// start starts Disqo with its defaults, or Redis with an AOF. Further servers are nodes of the cluster, or replicas for
 // which Redis does not wait.
 func (s *servers) start(ctx context.Context, kind system) (err error) {
 	if s.dir, err = process.WorkDir("", "packages"); err != nil {
@@ -113,7 +113,7 @@ func (s *servers) add(ctx context.Context, kind system, own, public int) error {
 	}
 	prog := process.Program{Path: *server, Addr: net.JoinHostPort(host, strconv.Itoa(own))}
 	if kind != onRedis {
-		prog.Args = process.Flags(host, own, dir, "--profile", "production",
+		prog.Args = process.Flags(host, own, dir,
 			"--advertise-port", strconv.Itoa(public), "--advertise-bus-port", strconv.Itoa(public+busOffset))
 	} else {
 		if prog.Path, err = exec.LookPath("redis-server"); err != nil {

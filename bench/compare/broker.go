@@ -58,6 +58,9 @@ func (s System) start(ctx context.Context, dir, policy string, nodes int) (*brok
 
 // prepare makes a directory and chooses a port for each node.
 func (b *broker) prepare(dir, policy string, nodes int) (err error) {
+	if policy == auto && b.s.kind.program != "disqo" {
+		policy = always
+	}
 	if b.dir, err = os.MkdirTemp(dir, b.s.Name+"-"); err != nil {
 		return fmt.Errorf("compare: %w", err)
 	}

@@ -22,7 +22,7 @@ type Options struct {
 	Parts    []string  // some of Parts, default "throughput"
 	Dir      string    // where to create a directory for the run, default the system's directory for temporary files
 	Runs     int       // how often each measurement is repeated, 1 to 1000, default 5
-	Policy   string    // policy of the log: memory, everysec or always, default memory
+	Policy   string    // policy of the log: memory, everysec, always or auto, default memory
 	Nodes    int       // nodes of each system, 1 to 7, default 1; each job has a copy on every node
 	Clients  int       // number of producers, and of consumers, default 16
 	Sizes    []int     // lengths of a body in bytes, default 128

@@ -79,9 +79,10 @@ const (
 	memory      = "memory" // no log
 	everySecond = "everysec"
 	always      = "always"
+	auto        = "auto" // the default of Disqo; other systems keep its promise only with always
 )
 
-var policies = []string{memory, everySecond, always}
+var policies = []string{memory, everySecond, always, auto}
 
 func appendOnly(policy string) []string {
 	if policy == memory {

@@ -21,7 +21,7 @@ import (
 type TransferOptions struct {
 	Server string // the path of the binary
 	Dir    string // for the export and the files of the nodes; "": the system's directory for temporary files
-	Policy string // of the nodes' logs: memory, everysec or always
+	Policy string // of the nodes' logs: memory, everysec, always or auto
 	Nodes  int    // 1 to 7
 	Jobs   int    // 1 to 100 million; rounded up to whole writes
 	Size   int    // length of a body in bytes, as in load.Options

@@ -13,13 +13,13 @@ import (
 	"github.com/disqo/disqo/server/tests/process"
 )
 
-// disqo has the production profile, and its clients are those of the Go package.
+// disqo has its defaults, and its clients are those of the Go package.
 type disqo struct{}
 
 func (disqo) program() string { return *server }
 
 func (disqo) args(c *cluster, n node) []string {
-	args := process.Flags(host, n.port, dataDir, "--profile", "production", "--procs", "1", "--maxmemory", "1gb", "--join", c.addrs()[0])
+	args := process.Flags(host, n.port, dataDir, "--procs", "1", "--maxmemory", "1gb", "--join", c.addrs()[0])
 	return append(args, strings.Fields(*directives)...)
 }
 

@@ -16,7 +16,7 @@ type KillOptions struct {
 	Server       string        // path of the binary, default ./disqo
 	Port         int           // for a broker that does not log its address; default 0, any free port
 	Dir          string        // where to create a directory for the run, default the system's directory for temporary files
-	Policy       string        // appendfsync: always (default), everysec or no. With the last two, a killed broker may lose at-most-once jobs
+	Policy       string        // appendfsync: always (default), auto, everysec or no. With the last three, a killed broker may lose at-most-once jobs
 	Cycles       int           // kills that count, 1 to 100,000, default 200
 	Seed         uint64        // for all random choices, default 1
 	Producers    int           // connections that add jobs, default 8
@@ -39,9 +39,9 @@ func (o *KillOptions) fill() error {
 		o.Progress = io.Discard
 	}
 	switch o.Policy {
-	case "always", "everysec", "no":
+	case "always", "auto", "everysec", "no":
 	default:
-		return fmt.Errorf("bench: Policy is %q, it must be always, everysec or no", o.Policy)
+		return fmt.Errorf("bench: Policy is %q, it must be always, auto, everysec or no", o.Policy)
 	}
 	return bounds.Of("bench").
 		Int("Cycles", o.Cycles, 1, 100_000).Int("Producers", o.Producers, 1, maxClients).

@@ -135,7 +135,7 @@ def main() -> None:
     sys.path.insert(0, PACKAGE)
     with tempfile.TemporaryDirectory() as name:
         directory = Path(name)
-        with started(Path(args.server).resolve(), "--profile", "production", "--bind", "127.0.0.1", "--port", port,
+        with started(Path(args.server).resolve(), "--bind", "127.0.0.1", "--port", port,
                      "--cluster-port", free_port(), log=directory / "broker.log"):
             until(lambda: socket.create_connection(("127.0.0.1", port)).close() is None, "the broker starts")
             tasks = importlib.import_module("tasks")

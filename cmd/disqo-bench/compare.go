@@ -39,7 +39,7 @@ For other parts or another binary: -as disqo-beanstalk -against beanstalkd=path`
 	parts := f.String("parts", compare.Parts[0], "what to measure: "+strings.Join(compare.Parts, ", "))
 	f.StringVar(&o.Dir, "dir", "", "directory for temporary files (default: the system's)")
 	f.IntVar(&o.Runs, "runs", 5, "how often to repeat each measurement")
-	f.StringVar(&o.Policy, "policy", "memory", "persistence: memory (no AOF), everysec or always")
+	f.StringVar(&o.Policy, "policy", "memory", "persistence: memory (no AOF), everysec, always, or auto, with which other systems use always")
 	f.IntVar(&o.Nodes, "nodes", 1, "number of nodes; each holds a copy of every job")
 	f.IntVar(&o.Clients, "clients", 16, "number of producers, and of workers")
 	f.Var((*integers)(&o.Sizes), "sizes", "body size in bytes, separated by commas (default 128)")

@@ -13,7 +13,7 @@ func measureTransfer(ctx context.Context, args []string, stdout, stderr io.Write
 cluster. It fails if the export or the import has less than a third of the rate of ADDJOB.`, stderr)
 	f.StringVar(&o.Server, "server", "./disqo", "disqo's binary")
 	f.StringVar(&o.Dir, "dir", "", "directory for temporary files (default: the system's)")
-	f.StringVar(&o.Policy, "policy", "memory", "the nodes' append-only file: memory (none), everysec or always")
+	f.StringVar(&o.Policy, "policy", "memory", "the nodes' append-only file: memory (none), everysec, always or auto")
 	f.IntVar(&o.Nodes, "nodes", 1, "number of nodes")
 	f.IntVar(&o.Jobs, "jobs", 1_000_000, "number of jobs")
 	f.IntVar(&o.Size, "size", 128, "body size in bytes; bodies are JSON text")

@@ -259,12 +259,10 @@ func TestFirstStart(t *testing.T) {
 	log := logOf()
 	require.Contains(t, log, "to add a job, run: redis-cli -p "+valueOf(`addresses=\S*:(\d+)\]`, log)+" ADDJOB mail hello 0")
 	require.Contains(t, log, "to see the dashboard, start with --http-port 8711")
-	require.Contains(t, log, "start with --profile production")
 
-	log = logOf("--profile", "production", "--http-port", "any", "--bind", "127.0.0.2")
+	log = logOf("--http-port", "any", "--bind", "127.0.0.2")
 	require.Contains(t, log, "redis-cli -h 127.0.0.2 -p ")
 	require.Contains(t, log, "the dashboard is at http://"+valueOf(` http=(\S+)`, log)+"/")
-	require.NotContains(t, log, "--profile")
 
 	require.NotContains(t, logOf("--dashboard", "no"), "dashboard")
 	require.NotContains(t, logOf("--requirepass", "s3cret"), "redis-cli")

@@ -21,7 +21,6 @@ data:
   disqo.conf: |
     include secret.conf
     # Recommended for a new cluster: see docs/reference/configuration.md.
-    #profile production
     #cluster-require-majority yes
     dir /data
     port 7711
@@ -29,7 +28,6 @@ data:
     # For clients of Redis Sentinel. It needs no password unless secret.conf has a sentinel-pass.
     sentinel-port 26379
     appendonly yes
-    appendfsync everysec
     maxmemory 1gb
     # Set no shutdown-delay. The preStop hook waits for the Services to drop the pod.
     shutdown-timeout 10

@@ -90,7 +90,6 @@ func TestDefaultsOfDisque(t *testing.T) {
 	require.Equal(t, DefaultMaxMemory().Bytes, c.MaxMemory)
 	require.Equal(t, "acks", c.MaxMemoryPolicy)
 	require.Equal(t, 10, c.HZ)
-	require.False(t, c.AppendOnly)
 	require.Equal(t, "nodes.conf", c.ClusterConfigFile)
 	require.Equal(t, 15000, c.ClusterNodeTimeout)
 	require.Equal(t, 10000, c.SlowlogLogSlowerThan)
@@ -114,7 +113,7 @@ func TestDirectives(t *testing.T) {
 	}
 	require.Len(t, docs, len(table)+1+4*len(secretSources))
 	require.Equal(t, Doc{Name: "max-job-size", Default: "4mb", Values: "bytes, 1kb..512mb", Help: "largest body of a job", Settable: true}, docs["max-job-size"])
-	require.Equal(t, Doc{Name: "maxmemory", Default: "1gb", Values: "bytes, 0 or more", Help: docs["maxmemory"].Help, Settable: true}, docs["maxmemory"])
+	require.Equal(t, Doc{Name: "maxmemory", Values: "bytes, 0 or more", Help: docs["maxmemory"].Help, Settable: true}, docs["maxmemory"])
 	require.Equal(t, ".", docs["dir"].Default)
 	require.Equal(t, "normal 64mb 0 0", docs["client-output-buffer-limit"].Default)
 	require.Empty(t, docs["requirepass"].Default)

@@ -84,15 +84,16 @@ func TestReloadKeeps(t *testing.T) {
 		edited             string // the file before the reload; "" if it stays
 		changed, kept      string
 	}{
-		"on by CONFIG SET":     {set: "appendonly yes appendfsync always timeout 5", changed: "timeout", kept: "appendonly appendfsync"},
+		"on by CONFIG SET":     {file: "appendonly no", set: "appendonly yes appendfsync always timeout 5", changed: "timeout", kept: "appendonly appendfsync"},
 		"on against an option": {options: "--appendonly no", set: "appendonly yes", rewrite: true, kept: "appendonly"},
 		"off in the file":      {file: "appendonly yes", edited: "appendonly no\ntimeout 5", changed: "timeout", kept: "appendonly"},
-		"on in the file":       {edited: "appendonly yes", changed: "appendonly"},
-		"on over a log":        {edited: "appendonly yes", hasLog: true, kept: "appendonly"},
-		"another dir":          {file: "appendonly yes", edited: "dir " + t.TempDir(), kept: "appendonly dir"},
-		"dir without a log":    {edited: "dir " + t.TempDir(), changed: "dir"},
+		"on in the file":       {file: "appendonly no", edited: "appendonly yes", changed: "appendonly"},
+		"on over a log":        {file: "appendonly no", edited: "appendonly yes", hasLog: true, kept: "appendonly"},
+		"another dir":          {edited: "appendonly no\ndir " + t.TempDir(), kept: "appendonly dir"},
+		"dir without a log":    {file: "appendonly no", edited: "appendonly no\ndir " + t.TempDir(), changed: "dir"},
 		"sync edited":          {file: "appendonly yes\nappendfsync always", edited: "appendonly yes", changed: "appendfsync"},
 		"sync gets stronger":   {file: "appendonly yes", set: "appendfsync no", changed: "appendfsync"},
+		"sync stays automatic": {file: "appendfsync everysec", set: "appendfsync auto", kept: "appendfsync"},
 		"secret replaced":      {file: secret + " a", set: secret + " b " + also + " a", kept: secret + " " + also},
 		"secret as an option":  {options: "--" + secret + " a", set: secret + " b", rewrite: true, kept: secret},
 		"second one replaced":  {file: secret + " a\n" + also + " b", set: also + " c", kept: also},

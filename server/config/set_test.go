@@ -55,7 +55,7 @@ func TestDisqueSettable(t *testing.T) {
 func TestMatchPatterns(t *testing.T) {
 	t.Parallel()
 	s := New(Default())
-	require.Equal(t, []Pair{{"maxmemory", strconv.FormatInt(DefaultMaxMemory().Bytes, 10)}, {"maxmemory-samples", "5"}, {"maxmemory-policy", "acks"}, {"maxmemory-clients", "auto"}, {"maxmemory-fair", "no"}}, s.Match("maxmemory*"))
+	require.Equal(t, []Pair{{"maxmemory", strconv.FormatInt(DefaultMaxMemory().Bytes, 10)}, {"maxmemory-samples", "5"}, {"maxmemory-policy", "acks"}, {"maxmemory-clients", "auto"}}, s.Match("maxmemory*"))
 	require.Equal(t, []Pair{{"hz", "10"}}, s.Match("?z"))
 	require.Equal(t, []Pair{{"save", ""}}, s.Match("save"))
 	require.Equal(t, []Pair{{"appendonly", "no"}}, s.Match("APPENDONLY"))

@@ -25,7 +25,6 @@ func TestWarnings(t *testing.T) {
 		`requirepass "swordfish --port=7712"`:                           `separate argument`,
 		"join 127.0.0.1 [2001:db8::1]:7711@17711":                       `without cluster-secret`,
 		"bind 127.0.0.1 -::1\ncluster-secret swordfish\njoin 192.0.2.1": `conf:3: .*only loopback`,
-		"cluster-port 0":                                                `unlike in Redis`,
 		"user ann >swordfish ~a:* +@all -acl +backup":                   `user ann: .*add -client\|pause -cluster -config -shutdown,`,
 		"bind ::":                       `also serves IPv4`,
 		"cluster-announce-ip 192.0.2.1": `without cluster-secret`,

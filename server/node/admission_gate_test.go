@@ -25,11 +25,10 @@ const (
 	jobSize   = 32_000
 )
 
-func newCluster(t *testing.T, size int, fair bool) *nodetest.Cluster {
+func newCluster(t *testing.T, size int) *nodetest.Cluster {
 	c := nodetest.NewCluster(t, size)
 	for _, n := range c.Nodes {
 		n.Shards.SetMaxMemory(maxMemory)
-		n.Admission.SetFair(fair)
 	}
 	c.Run(5 * time.Second)
 	return c
@@ -98,7 +97,7 @@ func holders(c *nodetest.Cluster, id jobid.ID) (count int) {
 func TestFollowUpsUseABoundedReserve(t *testing.T) {
 	t.Parallel()
 	for _, size := range []int{1, 3, 5} {
-		c := newCluster(t, size, false)
+		c := newCluster(t, size)
 		for _, n := range c.Nodes {
 			alone := job("backlog", jobSize)
 			alone.Repl = 1
@@ -124,7 +123,7 @@ func TestFollowUpsUseABoundedReserve(t *testing.T) {
 
 func TestFullPeersTakeOnlyAcceptedWork(t *testing.T) {
 	t.Parallel()
-	c := newCluster(t, 3, false)
+	c := newCluster(t, 3)
 	n := c.Nodes[0]
 	mustAdd(n, job("q", 1<<20))
 	limitPeers := func(percent int64) {
@@ -148,7 +147,7 @@ func TestFullPeersTakeOnlyAcceptedWork(t *testing.T) {
 
 func TestNodeBeyondItsReservePassesFollowUpsOn(t *testing.T) {
 	t.Parallel()
-	c := newCluster(t, 3, false)
+	c := newCluster(t, 3)
 	n := c.Nodes[0]
 	fill(n, job("q", jobSize))
 	n.Shards.SetMaxMemory(maxMemory / 2)
@@ -158,7 +157,7 @@ func TestNodeBeyondItsReservePassesFollowUpsOn(t *testing.T) {
 
 func TestFollowUpsOnFullDisks(t *testing.T) {
 	t.Parallel()
-	c := newCluster(t, 2, false)
+	c := newCluster(t, 2)
 	for _, n := range c.Nodes {
 		disk := memfs.New()
 		disk.SetCapacity(4 * 64 << 10)
@@ -204,7 +203,7 @@ func TestLargeQueuesAreRefusedFirst(t *testing.T) {
 		for _, size := range []int{1, 3, 5} {
 			t.Run(fmt.Sprint(name, size), func(t *testing.T) {
 				t.Parallel()
-				c := newCluster(t, size, true)
+				c := newCluster(t, size)
 				for _, n := range c.Nodes {
 					load(n)
 				}
@@ -222,7 +221,7 @@ func TestLargeQueuesAreRefusedFirst(t *testing.T) {
 
 func TestOneHugeAdditionDoesNotStopTheOthers(t *testing.T) {
 	t.Parallel()
-	n := newCluster(t, 1, true).Nodes[0]
+	n := newCluster(t, 1).Nodes[0]
 	require.ErrorContains(t, nodetest.Push(n.Node, "list", 400, jobSize), `no room in the queue "list"`)
 	require.Zero(t, fill(n, job("q", maxMemory/10*8)))
 	require.Equal(t, admission.None, n.Admission.State().Cause)
@@ -231,7 +230,7 @@ func TestOneHugeAdditionDoesNotStopTheOthers(t *testing.T) {
 
 func TestWorkersOfALargeQueueCanAlwaysRetry(t *testing.T) {
 	t.Parallel()
-	n := newCluster(t, 1, true).Nodes[0]
+	n := newCluster(t, 1).Nodes[0]
 	for i := range 5 {
 		fill(n, job(fmt.Sprint("large", i), jobSize))
 	}
@@ -248,7 +247,7 @@ func TestWorkersOfALargeQueueCanAlwaysRetry(t *testing.T) {
 
 func TestHandoversDoNotUseUpTheReserve(t *testing.T) {
 	t.Parallel()
-	c := newCluster(t, 3, true)
+	c := newCluster(t, 3)
 	first := job("large", jobSize)
 	second := followUp("large", jobSize)
 	first.Repl = 1

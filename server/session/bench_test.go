@@ -14,7 +14,7 @@ import (
 // newSteadySession returns a session whose commands always take the same instructions, because the node's timers sleep for good.
 // While their goroutine waits for a processor, each change would ring its alarm again, or take the slow path of a lock.
 func newSteadySession(b *testing.B, directives ...string) *client {
-	s := newSessionWithoutTimers(b, directives...)
+	s := newSessionWithoutTimers(b, append([]string{"--appendonly", "no"}, directives...)...)
 	s.do("PAUSE other in") // with a queue, RunDue plans the next upkeep, as in a busy broker
 	require.Equal(b, clock.UpkeepEvery, s.Node.RunDue())
 	return s
@@ -51,13 +51,8 @@ func BenchmarkTimedJobCycle(b *testing.B) {
 }
 
 // BenchmarkLoggedJobCycle does the same with an AOF.
-func BenchmarkLoggedJobCycle(b *testing.B) { benchmarkLoggedJobCycle(b, "--appendonly", "yes") }
-
-// BenchmarkProductionJobCycle may take 3% more instructions than BenchmarkLoggedJobCycle; .ci/instructions checks that.
-func BenchmarkProductionJobCycle(b *testing.B) { benchmarkLoggedJobCycle(b, "--profile", "production") }
-
-func benchmarkLoggedJobCycle(b *testing.B, directives ...string) {
-	s := newSteadySession(b, directives...)
+func BenchmarkLoggedJobCycle(b *testing.B) {
+	s := newSteadySession(b, "--appendonly", "yes")
 	require.Contains(b, s.do("INFO persistence"), "aof_state:on")
 	benchmarkJobCycle(b, s)
 }

@@ -15,7 +15,7 @@ import (
 // At a node that holds none of the jobs, the user retries a group of similar errors, finds a job by its number, and pauses its tube.
 func TestSimilarErrorsAndNumbers(t *testing.T) {
 	t.Parallel()
-	for _, profile := range []string{"none", "production"} {
+	for _, profile := range []string{"disque", "production"} {
 		t.Run(profile, func(t *testing.T) {
 			nodes := servertest.Cluster(t, 2, "--http-port", "any", "--beanstalk-port", "any", "--profile", profile)
 			c := nodes[0].Dial(t)

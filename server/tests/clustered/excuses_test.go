@@ -44,7 +44,7 @@ func TestNodeThatDiesBeforeItsJobsAreCopiedIsNotExcused(t *testing.T) {
 	for _, setting := range []string{"MAXTRIES", "ACTIVE"} {
 		servertest.RunVirtual(t, setting, func(t *testing.T) {
 			start := func() *servertest.Server {
-				return servertest.Start(t, "--profile", "production", "--replace-rate", "64kb")
+				return servertest.Start(t, "--replace-rate", "64kb")
 			}
 			first := start()
 			c := first.Dial(t)
@@ -116,7 +116,7 @@ func TestCleanStopCausesNoErrorUnderTheMajorityRule(t *testing.T) {
 // The nodes have taken their jobs out of the queue, because the other side might have taken them over.
 func TestCountWaitsForJobsAfterAPartition(t *testing.T) {
 	servertest.Virtual(t, func(t *testing.T) {
-		s := productionCluster(t, 2, "--cluster-require-majority", "yes")
+		s := cluster(t, 2, "--cluster-require-majority", "yes")
 		time.Sleep(5 * time.Second)
 		s.addAtEach("mail")
 		s.isolate(1)

@@ -30,9 +30,6 @@ func TestCopyBeyondItsShareNamesTheQueue(t *testing.T) {
 		for range 50 {
 			others[0].Job("large", strings.Repeat("x", 100_000), "REPLICATE", "1")
 		}
-		for _, each := range s.c {
-			each.ConfigSet("maxmemory-fair", "yes")
-		}
 		others[0].ConfigSet("maxmemory", strconv.Itoa(others[0].InfoNumber("admission_used")*100/70))
 		s.eventually("the error names the queue", func() bool {
 			return strings.HasPrefix(c.Do("ADDJOB", "large", "x", "0", "REPLICATE", "2"), `-OOM no room in the queue "large"`)

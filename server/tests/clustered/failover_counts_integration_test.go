@@ -77,7 +77,7 @@ func TestCountsAreTrueDuringAFailover(t *testing.T) {
 		for _, setup := range []string{"killed no", "stopped no", "killed yes", "stopped yes", "silent no"} {
 			servertest.RunVirtual(t, way+"/"+setup, func(t *testing.T) {
 				end, majority, _ := strings.Cut(setup, " ")
-				s := productionCluster(t, 3, "--beanstalk-port", "11300", "--cluster-require-majority", majority)
+				s := cluster(t, 3, "--beanstalk-port", "11300", "--cluster-require-majority", majority)
 				leader := s.leader()
 				tubes := dialTubes(t, s.nodes[leader])
 				tubes.put(9999, "kick 1")

@@ -15,7 +15,7 @@ import (
 const smallMemory = 512 << 10
 
 func smallCluster(t *testing.T, nodes int) *testCluster {
-	return cluster(t, nodes, "--profile", "production", "--maxmemory", strconv.Itoa(smallMemory), "--appendfsync", "always", "--aof-segment-size", "1mb")
+	return cluster(t, nodes, "--maxmemory", strconv.Itoa(smallMemory), "--appendfsync", "always", "--aof-segment-size", "1mb")
 }
 
 // fillQueue adds jobs of 100 bytes to the queue "large" until one is refused.

@@ -21,9 +21,9 @@ const (
 	noRoomForOlds = "OOM a node does not answer"
 )
 
-// withBacklog starts three nodes with maxmemory-fair, and runs a command for each job of the backlog. The first node is the leader.
+// withBacklog starts three nodes, and runs a command for each job of the backlog. The first node is the leader.
 func withBacklog(t *testing.T, add func(i string) []string) *testCluster {
-	s := cluster(t, 3, "--appendonly", "yes", "--maxmemory-fair", "yes")
+	s := cluster(t, 3)
 	at := s.leader()
 	s.nodes[0], s.nodes[at] = s.nodes[at], s.nodes[0]
 	s.c[0], s.c[at] = s.c[at], s.c[0]
@@ -156,9 +156,8 @@ func TestLargeTransactionAtAFollower(t *testing.T) {
 // The acknowledgements of a finished backlog fill the memory. Each refusal names the command that frees it.
 func TestRefusalNamesTheNodeToForget(t *testing.T) {
 	t.Parallel()
-	for _, setup := range []string{"replaced yes", "replaced no", "down yes", "down no"} {
-		servertest.RunVirtual(t, setup, func(t *testing.T) {
-			fate, fair, _ := strings.Cut(setup, " ")
+	for _, fate := range []string{"replaced", "down"} {
+		servertest.RunVirtual(t, fate, func(t *testing.T) {
 			s := withBacklog(t, func(string) []string { return []string{"ADDJOB", "large", "x", "0"} })
 			remedy := "CLUSTER FORGET " + s.ids[2]
 			s.nodes[2].Kill(t)
@@ -172,9 +171,6 @@ func TestRefusalNamesTheNodeToForget(t *testing.T) {
 			jobs := servertest.DecodeJobs(t, s.c[0].Do("GETJOB", "COUNT", strconv.Itoa(shortElements), "FROM", "large"))
 			servertest.Each(s.c[0], jobs, func(j servertest.Job) []string { return []string{"ACKJOB", j.ID} })
 			time.Sleep(settleTime)
-			for _, c := range running {
-				c.ConfigSet("maxmemory-fair", fair)
-			}
 			fillTo(s.c[0], 80)
 			fillTo(s.c[1], 80)
 			time.Sleep(2 * settleTime)

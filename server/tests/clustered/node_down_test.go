@@ -16,16 +16,10 @@ import (
 // settleTime is enough for the nodes to report their jobs, or to take over those of a node whose process has ended.
 const settleTime = time.Second
 
-// productionCluster starts a cluster with profile production.
-func productionCluster(t *testing.T, n int, directives ...string) *testCluster {
-	t.Helper()
-	return cluster(t, n, append([]string{"--profile", "production"}, directives...)...)
-}
-
 // settledCluster starts such a cluster with or without the majority rule, and waits until it may lose a node.
 func settledCluster(t *testing.T, n int, byMajority bool) *testCluster {
 	t.Helper()
-	s := productionCluster(t, n, "--cluster-require-majority", map[bool]string{false: "no", true: "yes"}[byMajority])
+	s := cluster(t, n, "--cluster-require-majority", map[bool]string{false: "no", true: "yes"}[byMajority])
 	s.awaitCanStop()
 	return s
 }
@@ -95,7 +89,7 @@ func TestCommandsAnswerAsUsualWhileANodeIsDown(t *testing.T) {
 // A client that never pauses gets no error and no wrong number from a rolling restart.
 func TestRollingRestartIsInvisible(t *testing.T) {
 	servertest.Virtual(t, func(t *testing.T) {
-		s := productionCluster(t, 3)
+		s := cluster(t, 3)
 		s.addAtEach("mail")
 		for node := range s.nodes {
 			c := s.nodes[(node+1)%3].Dial(t)
@@ -128,7 +122,7 @@ func TestOnlyCopyAtAMissingNodeIsAnError(t *testing.T) {
 	t.Parallel()
 	for _, end := range []string{"stopped", "killed"} {
 		servertest.RunVirtual(t, end, func(t *testing.T) {
-			s := productionCluster(t, 3)
+			s := cluster(t, 3)
 			shared := s.c[2].Job("sms", "shared")
 			alone := s.c[2].Job("sms", "alone", "REPLICATE", "1", "DELAY", "600")
 			result := s.c[2].Job("report", "a", "REPLICATE", "1", "KEEP", "600")
@@ -173,7 +167,7 @@ func TestTwoOfFiveMayBeDownUnderTheMajorityRule(t *testing.T) {
 
 func TestDeletedResultsAndKeysDoNotReturnWithANode(t *testing.T) {
 	servertest.Virtual(t, func(t *testing.T) {
-		s := productionCluster(t, 3)
+		s := cluster(t, 3)
 		add := func(key string, options ...string) string {
 			return s.c[1].Job("q", "a", append([]string{"UNIQUE", key, "FOR", "600"}, options...)...)
 		}
@@ -195,7 +189,7 @@ func TestDeletedResultsAndKeysDoNotReturnWithANode(t *testing.T) {
 // The node has nothing but a result and a key in its AOF.
 func TestPurgedResultsAndKeysDoNotReturnWithANode(t *testing.T) {
 	servertest.Virtual(t, func(t *testing.T) {
-		s := productionCluster(t, 3)
+		s := cluster(t, 3)
 		id := s.c[1].Job("q", "a", "UNIQUE", "k", "FOR", "600", "KEEP", "600")
 		s.c[1].Expect("1", "ACKJOB "+id)
 		time.Sleep(settleTime)
@@ -212,7 +206,7 @@ func TestPurgedResultsAndKeysDoNotReturnWithANode(t *testing.T) {
 // The job's TTL ends while the node is down.
 func TestNodeThatReturnsAgreesAboutFailuresAndExpiry(t *testing.T) {
 	servertest.Virtual(t, func(t *testing.T) {
-		s := productionCluster(t, 3)
+		s := cluster(t, 3)
 		buried := s.c[1].Job("buried", "a", "TTL", "31", "RETRY", "5")
 		kicked := s.c[1].Job("kicked", "a", "TTL", "10", "RETRY", "5")
 		failed := s.c[1].Job("failed", "a")
@@ -233,7 +227,7 @@ func TestNodeThatReturnsAgreesAboutFailuresAndExpiry(t *testing.T) {
 
 func TestFinishedJobShowsThePriorityThatANodeHasMissed(t *testing.T) {
 	servertest.Virtual(t, func(t *testing.T) {
-		s := productionCluster(t, 3)
+		s := cluster(t, 3)
 		var ids []string
 		for range 30 { // each job ranks its holders differently
 			ids = append(ids, s.c[1].Job("q", "a", "KEEP", "600"))
@@ -254,7 +248,7 @@ func TestFinishedJobShowsThePriorityThatANodeHasMissed(t *testing.T) {
 
 func TestHTTPAnswersAsUsualWhileANodeIsDown(t *testing.T) {
 	servertest.Virtual(t, func(t *testing.T) {
-		s := productionCluster(t, 3, "--http-port", "7780")
+		s := cluster(t, 3, "--http-port", "7780")
 		ids := s.addAtEach("mail")
 		s.c[0].Expect("1", "DELJOB "+ids[0])
 		s.nodes[2].Stop(t)

@@ -96,7 +96,7 @@ func TestDeadJobStopsAScheduleVisibly(t *testing.T) {
 
 func TestMaxLenOfSchedulesAtTheLeader(t *testing.T) {
 	servertest.Virtual(t, func(t *testing.T) {
-		s := cluster(t, 5, "--profile", "production")
+		s := cluster(t, 5)
 		s.c[0].Expect("OK", "QSET limited:* ACTIVE 1")
 		s.c[0].Expect("1", "RPUSH list first")
 		leader := s.leader()

@@ -68,7 +68,7 @@ func TestSoonestRefusesOtherJobsAndOrders(t *testing.T) {
 
 func TestSoonestListsTheJobsOfALostNode(t *testing.T) {
 	servertest.Virtual(t, func(t *testing.T) {
-		s := productionCluster(t, 3)
+		s := cluster(t, 3)
 		ids := make([]any, 9)
 		for i := range slices.Backward(ids) {
 			ids[i] = s.c[i%3].Job("q", "x", "DELAY", fmt.Sprint(1000+100*i))

@@ -24,7 +24,7 @@ func TestEveryJobFails(t *testing.T) {
 	p := newProject(t)
 	p.checkOut()
 	p.build(root)
-	id := p.docker("run", "-d", "--memory", "128m", "--memory-swap", "128m", "-p", "127.0.0.1::7711", p.name, "--profile", "production")
+	id := p.docker("run", "-d", "--memory", "128m", "--memory-swap", "128m", "-p", "127.0.0.1::7711", p.name)
 	t.Cleanup(func() { p.docker("rm", "-f", "-v", id) })
 	c := dialContainer(t, p, id)
 	jobs := addUntilFull(t, c, func(body string) []any {

@@ -13,10 +13,9 @@ import (
 
 // The blocks that the tests paste.
 var (
-	readmeUp     = block{"README.md", "echo DISQO_PROFILE=production >>.env\ndocker compose up -d"}
+	readmeUp     = block{"README.md", "docker compose up -d"}
 	readmeDemo   = block{"README.md", "for n in 1 2 3; do redis-cli -p 7711 ADDJOB"}
 	manualDownUp = block{"docs/operate/cluster.md", "docker compose up -d"}
-	manualMove   = block{"docs/reference/older-versions.md", "echo COMPOSE_FILE="}
 )
 
 // block names a console block of the manual by its page and its first words.
@@ -43,7 +42,7 @@ func (p *project) paste(b block) string {
 // Each block that uses Docker is one that a test pastes.
 func TestAllBlocksRun(t *testing.T) {
 	pasted := []block{readmeUp, readmeDemo, manualDownUp, manualMove}
-	for _, page := range []string{"README.md", "docs/operate/cluster.md", "docs/reference/older-versions.md"} {
+	for _, page := range []string{"README.md", "docs/operate/cluster.md"} {
 		for _, m := range consoleBlock.FindAllStringSubmatch(read(t, root, page), -1) {
 			isThis := func(b block) bool { return b.page == page && strings.HasPrefix(m[1], b.start) }
 			if strings.Contains(m[1], "docker ") {
