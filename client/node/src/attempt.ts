@@ -9,7 +9,7 @@ import { CancelledError } from './errors';
 import { addFollowUp, followUpOptions } from './follow-up';
 import type { HandlerCall, Handlers } from './handlers';
 import { isolation } from './isolation';
-import type { WorkerJob } from './job';
+import type { Handler, Job } from './job';
 import type { Judge } from './judge';
 import { Lease } from './lease';
 import { labelOf, Log } from './log';
@@ -27,7 +27,7 @@ import { Postpone } from './verdicts';
 export interface WorkerSetup {
   readonly client: Client;
   readonly log: Required<Log>;
-  readonly handler: (job: WorkerJob) => unknown;
+  readonly handler: Handler;
   readonly handlers: Handlers;
   readonly metrics: Metrics;
   /** Returns the task that a body names, for the log lines about a job that no handler has read. */
@@ -72,7 +72,7 @@ export class Attempt {
   private controller?: AbortController; // made when the handler reads its signal, which most never do
   private followUps?: AbortController; // ends their repetitions; a lost lease does not, because any long outage causes one
   private givesUp = false; // on follow-ups
-  private running?: { job: WorkerJob; call: HandlerCall }; // while the handler runs
+  private running?: { job: Job; call: HandlerCall }; // while the handler runs
   private limitTimer?: NodeJS.Timeout; // until the time limit, and then until the handler is stuck
   private earlyReport?: Promise<void>; // set if the run has got its outcome before the handler ended: at the time limit, or in a stop
   private inIsolation = true; // suspects wait for this job
@@ -235,7 +235,7 @@ export class Attempt {
   }
 
   /** Records the outcome of a handler that has not finished its job, and returns the report. */
-  private async unfinished(job: WorkerJob, error: unknown, seconds: number): Promise<Report> {
+  private async unfinished(job: Job, error: unknown, seconds: number): Promise<Report> {
     const { cancellation, delivery, worker } = this;
     const suspension = this.steps?.suspension;
     if (suspension) {
@@ -257,7 +257,7 @@ export class Attempt {
   }
 
   /** Fails the job although its handler still runs. If its steps have ended the delivery before, that stands. */
-  private exceed(job: WorkerJob, call: HandlerCall, seconds: number): void {
+  private exceed(job: Job, call: HandlerCall, seconds: number): void {
     const { delivery, worker } = this;
     const error = new CancelledError('TIMELIMIT', `the handler exceeded its time limit of ${seconds} s`);
     const isLost = this.cancellation?.code === 'LEASELOST'; // the job was cancelled, or its expired lease has counted as a try
@@ -276,7 +276,7 @@ export class Attempt {
     this.cancel(error);
   }
 
-  private async failure(job: WorkerJob, error: Error, reason: string): Promise<Report> {
+  private async failure(job: Job, error: Error, reason: string): Promise<Report> {
     const report = await this.worker.judge.failure(this.delivery, reason);
     return this.worker.onDead?.watch(job, error, report) ?? report;
   }

@@ -45,7 +45,7 @@ export interface WaitOptions {
 
 /** How a job has ended. */
 export interface Outcome {
-  /** A job is gone if it was deleted or has expired, or if no node knows it any more. */
+  /** A job is gone if it was deleted, or if no node knows it any more. */
   status: 'done' | 'dead' | 'gone';
   /** What the handler of a job that is done has given to `setResult`. */
   result: Buffer | null;

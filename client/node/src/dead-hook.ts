@@ -1,4 +1,4 @@
-import type { WorkerJob } from './job';
+import type { Job } from './job';
 import { labelOf, Log } from './log';
 import { hasCode } from './problems';
 import type { Report } from './reporter';
@@ -11,10 +11,10 @@ export class DeadHook {
   private pending = 0; // a count and no list, so that calls that hang take no memory here
   private onIdle?: () => void;
 
-  constructor(private readonly onDead: (job: WorkerJob, error: unknown) => unknown, private readonly log: Log) {}
+  constructor(private readonly onDead: (job: Job, error: unknown) => unknown, private readonly log: Log) {}
 
   /** Returns the report of a failure, which calls the hook if the broker accepts it and the job is then dead. */
-  watch(job: WorkerJob, error: unknown, report: Report): Report {
+  watch(job: Job, error: unknown, report: Report): Report {
     return { ...report, onAccepted: () => void this.call(job, error, report.verb !== 'NACK') };
   }
 
@@ -28,7 +28,7 @@ export class DeadHook {
     }
   }
 
-  private async call(job: WorkerJob, error: unknown, isFinal: boolean): Promise<void> {
+  private async call(job: Job, error: unknown, isFinal: boolean): Promise<void> {
     this.pending++;
     try {
       if (isFinal || await this.wasLastTry(job)) {
@@ -44,7 +44,7 @@ export class DeadHook {
   }
 
   /** A dead job stays, so SHOW can follow the report. If it finds nothing, a later try has ended the job. */
-  private async wasLastTry(job: WorkerJob): Promise<boolean> {
+  private async wasLastTry(job: Job): Promise<boolean> {
     try {
       return await job.isLastTry();
     } catch (error) {

@@ -6,15 +6,15 @@ export type { AddOptions, FollowUpOptions, ScheduleOptions } from './add-options
 export { Client } from './client';
 export type { ClientOptions, Outcome, WaitOptions } from './client';
 export { CancelledError, DisqoError, RefusedError, UnansweredError, UnreachableError } from './errors';
-export type { Handler, Job, WorkerJob } from './job';
+export type { Handler, Job, Job as WorkerJob } from './job';
 export type { Log } from './log';
 export type { Monitor } from './monitor';
 export type { Reply } from './resp';
 export { App } from './tasks/app';
-export type { AppOptions, DurableTaskRun, TaskRun, WorkerTaskRun } from './tasks/app';
+export type { AppOptions, TaskRun, TaskRun as DurableTaskRun, TaskRun as WorkerTaskRun } from './tasks/app';
 export type { FailedTask } from './tasks/batch-failed';
 export { capture } from './tasks/capture';
-export type { Capture, CapturedJob, TaskCapture } from './tasks/capture';
+export type { Capture, Capture as TaskCapture, CapturedJob } from './tasks/capture';
 export { TaskError } from './tasks/handles';
 export type { BatchHandle, Handle } from './tasks/handles';
 export type { Counts, Message, Middleware } from './tasks/message';

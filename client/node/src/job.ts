@@ -38,10 +38,7 @@ export interface Job {
    * that error, this job is postponed for five seconds, without using up a try.
    */
   add(queue: string, body: Buffer | string, options?: FollowUpOptions): Promise<string>;
-}
 
-/** A job as a worker passes it. Methods that are newer than Job are here, so that an application's own stand-ins for a Job stay valid. */
-export interface WorkerJob extends Job {
   /**
    * Reports whether the job does not come again if this try fails. The first call may ask the broker, so the user needs +show. It rejects
    * with a DisqoError if the broker cannot say.

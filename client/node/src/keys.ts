@@ -1,10 +1,10 @@
 // Finding and cancelling jobs.
 
-import { DisqoError, RefusedError, UnansweredError } from './errors';
+import { DisqoError, UnansweredError } from './errors';
 import { failover, REPEATABLE } from './failover';
 import { fieldsOf, listOf } from './fields';
 import type { Nodes } from './nodes';
-import { classify, hasCode, inDoubt } from './problems';
+import { classify, inDoubt } from './problems';
 import type { Reply } from './resp';
 
 const LOOKUPS_MAX = 10; // for a job that may be replaced before its cancellation arrives
@@ -28,9 +28,6 @@ export async function cancel(nodes: Nodes, ids: string[]): Promise<boolean> {
     } catch (error) {
       if (classify(error) === 'unanswered') {
         doubt = error as DisqoError;
-      }
-      if (hasCode(error, 'BADID')) { // such a node takes UNFINISHED for an ID
-        throw new RefusedError('BADID', `BADID either ${ids[0]} is no job ID, or a node of version 0.5 needs an upgrade`, { cause: error });
       }
       throw error;
     }

@@ -3,7 +3,7 @@ import { RefusedError } from './errors';
 import { failover } from './failover';
 import type { Node } from './node';
 import type { Nodes } from './nodes';
-import { classify, hasCode } from './problems';
+import { hasCode } from './problems';
 import type { Reply } from './resp';
 import { cut } from './text';
 import { ANSWER_MS, FIRST_PAUSE_MS, now } from './time';
@@ -14,7 +14,6 @@ const RENEWALS = 3; // in the time of one lease
 const LONGEST_GAP_MS = 5000; // only a renewal finds out that the job is cancelled
 const SECOND_MS = 1000;
 const PROGRESS_MAX = 512; // bytes
-const MUTED_MS = 60_000; // for which the progress is left out after a node of version 0.5 has refused it
 
 /** Keeps a job from other workers while its handler runs, and carries the handler's progress. One renewal runs at a time. */
 export class Lease {
@@ -32,7 +31,6 @@ export class Lease {
 
   private progress?: string;
   private progressChanged = false; // since the last renewal began
-  private mutedUntil = 0;
 
   constructor(private readonly nodes: Nodes, private readonly job: Delivery, private readonly onLost: () => void) {
     this.until = job.receivedAt + USUAL_LEASE_MS;
@@ -77,8 +75,7 @@ export class Lease {
       return;
     }
     this.dueAt = dueAt;
-    const urgent = this.progressChanged && now() >= this.mutedUntil;
-    const at = urgent ? Math.min(dueAt, this.renewedAt + SECOND_MS) : dueAt;
+    const at = this.progressChanged ? Math.min(dueAt, this.renewedAt + SECOND_MS) : dueAt;
     this.timer = setTimeout(() => this.begin(), Math.max(1, Math.round(at - now())));
   }
 
@@ -122,17 +119,8 @@ export class Lease {
   /** Returns the length of the lease, or 0 if it is lost. Each renewal repeats the progress, because the broker loses it in a failover. */
   private async renewAt(node: Node, limitMs: number): Promise<number> {
     const askedAt = now();
-    const option = this.progress !== undefined && askedAt >= this.mutedUntil ? ['PROGRESS', this.progress] : [];
-    try {
-      this.lengthMs = SECOND_MS * Number(await node.send('renew', this.job.queue, ['WORKING', this.job.name, ...option], limitMs));
-    } catch (error) {
-      const refusesProgress = option.length > 0 && hasCode(error, 'ERR') && classify(error) === 'final';
-      if (!refusesProgress) {
-        throw error;
-      }
-      this.mutedUntil = now() + MUTED_MS;
-      return this.renewAt(node, limitMs);
-    }
+    const option = this.progress === undefined ? [] : ['PROGRESS', this.progress];
+    this.lengthMs = SECOND_MS * Number(await node.send('renew', this.job.queue, ['WORKING', this.job.name, ...option], limitMs));
     if (this.lengthMs > 0) {
       this.until = askedAt + this.lengthMs;
       this.job.node = node;

@@ -5,12 +5,10 @@ import type { Delivery } from './delivery';
 import { Fetcher, JOBS_MAX } from './fetcher';
 import type { Node } from './node';
 import type { Nodes } from './nodes';
-import { classify } from './problems';
 import type { Reply, Word } from './resp';
-import { ANSWER_MS, now } from './time';
+import { ANSWER_MS } from './time';
 
 const TRIPS_MAX = 32; // under way at once, each on its own connection; further reports go alone
-const MUTED_MS = 60_000; // for which reports go alone after a node has refused the fetch, as an older one may
 
 /** A report and a fetch that share a write. Their outcomes are independent. */
 export interface Exchange {
@@ -37,7 +35,6 @@ interface Trip {
 export class Piggyback {
   private open?: Trip; // takes further reports until the end of this turn
   private underWay = 0;
-  private mutedUntil = 0;
 
   /** @param mayFetch Is asked just before each write. */
   constructor(private readonly nodes: Nodes, private readonly fetcher: Fetcher, private readonly mayFetch: () => boolean) {}
@@ -62,7 +59,7 @@ export class Piggyback {
       return this.open;
     }
     // If the worker prefers another node by now, a fetch here would keep it from moving for as long as it is busy.
-    if (this.underWay >= TRIPS_MAX || now() < this.mutedUntil || this.nodes.inOrder()[0] !== node) {
+    if (this.underWay >= TRIPS_MAX || this.nodes.inOrder()[0] !== node) {
       return undefined;
     }
     const connection = node.borrow();
@@ -82,10 +79,8 @@ export class Piggyback {
       }
       await Promise.allSettled(replies);
       node.giveBack(connection);
-    } catch (error) {
-      if (classify(error) === 'final') {
-        this.mutedUntil = now() + MUTED_MS;
-      }
+    } catch {
+      // the blocking fetch meets the error again
     } finally {
       this.underWay--;
     }

@@ -1,10 +1,10 @@
 import type { FollowUpOptions } from './add-options';
 import type { Attempt } from './attempt';
 import { bytes, timerSpan } from './checks';
-import type { WorkerJob } from './job';
+import type { Job } from './job';
 
 /** What a handler sees of its attempt. Printing it shows only the job, and none of the client's settings. */
-export class RunningJob implements WorkerJob {
+export class RunningJob implements Job {
   readonly id: string;
   readonly queue: string;
   readonly body: Buffer;
@@ -25,12 +25,12 @@ export class RunningJob implements WorkerJob {
   }
 
   /** The jobs of `capture` have no worker, and so no attempt. */
-  static attemptOf(job: WorkerJob): Attempt | undefined {
+  static attemptOf(job: Job): Attempt | undefined {
     return job instanceof RunningJob ? job.attempt() : undefined;
   }
 
   /** Tells the worker which task a job has, for its log and metrics. */
-  static setTask(job: WorkerJob, task: string | undefined, registered: boolean): void {
+  static setTask(job: Job, task: string | undefined, registered: boolean): void {
     const delivery = RunningJob.attemptOf(job)?.delivery;
     if (delivery) {
       delivery.task = task;

@@ -1,7 +1,7 @@
 import { abortSignal, callable, Check, checkOptions, flag, integer, must, timerSpan } from './checks';
 import { Client } from './client';
 import { Handlers } from './handlers';
-import type { Job, WorkerJob } from './job';
+import type { Handler, Job } from './job';
 import { guardedLog, Log, logger } from './log';
 import { Metrics } from './metrics';
 import { Monitor, monitorOf } from './monitor';
@@ -57,7 +57,7 @@ export class Worker {
   private readonly newRun: () => Run;
   private current?: { run: Run; ended: Promise<void> };
 
-  constructor(client: Client, queues: readonly string[], handler: (job: WorkerJob) => unknown, options: WorkerOptions = {}) {
+  constructor(client: Client, queues: readonly string[], handler: Handler, options: WorkerOptions = {}) {
     aClient(client, 'the client');
     names(queues, 'the queues');
     callable(handler, 'the handler');

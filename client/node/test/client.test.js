@@ -46,6 +46,8 @@ test('impossible arguments are refused', async () => {
   await assert.rejects(client.add('q', 'x'), UnreachableError);
   assert.throws(() => new Client({ addresses: ['redis://host:1'] }), TypeError);
   assert.throws(() => new Worker(client, 'q', () => {}), TypeError);
+  assert.throws(() => new Worker(client, ['q'], () => {}, { ackOnReturn: true }), /no option ackOnReturn/);
+  assert.throws(() => new Client({ host: '127.0.0.1' }), /no option host/);
 });
 
 test('a wait ends with its job, timeout, signal or client, and holds up no call', async (t) => {

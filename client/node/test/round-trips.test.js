@@ -307,7 +307,7 @@ test('a worker whose reports are all refused does not run ahead of them', async 
   await finished(ids);
 });
 
-for (const [refusal, fetches] of [["ERR syntax error: 'LOCAL'", 1], ['TRYAGAIN later', 4], ['LEAVING the node is leaving', 4]]) {
+for (const refusal of ['NOPERM no permission', 'TRYAGAIN later', 'LEAVING the node is leaving']) {
   test(`a report counts once although the fetch behind it gets ${refusal}`, async (t) => {
     const { add, finished, proxy, work } = await start(t);
     const ids = await add(numbers(4));
@@ -316,7 +316,7 @@ for (const [refusal, fetches] of [["ERR syntax error: 'LOCAL'", 1], ['TRYAGAIN l
     await finished(ids);
     await until('the worker is idle', () => proxy.seen(WAITING).length >= 5);
     assert.deepEqual(proxy.seen(REPORT).map(([line]) => line), ids.map((id) => `ACKJOB ${id}`));
-    assert.equal(proxy.seen(READY).length, fetches);
+    assert.equal(proxy.seen(READY).length, 4);
   });
 }
 

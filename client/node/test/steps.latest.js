@@ -217,7 +217,7 @@ test('a save of a lost job changes nothing, and ends the delivery', async (t) =>
 test('a refused or unanswered save is not repeated, and the NACK carries the step', async (t) => {
   const { client, log, proxy, start, work } = await setUp(t);
   const note = noting();
-  const faults = [() => 'ERR syntax error', () => 'TRYAGAIN later', () => proxy.cut() ?? 'ERR unheard'];
+  const faults = [() => 'NOPERM no permission', () => 'TRYAGAIN later', () => proxy.cut() ?? 'ERR unheard'];
   proxy.rule = (line) => SAVE.test(line) ? faults.shift()() : undefined;
   const handle = await start(async ({ step }) => {
     for (const name of 'abc') {

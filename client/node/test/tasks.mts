@@ -1,5 +1,5 @@
 // The compiler checks the arguments and results of tasks.
-import { App, Capture, capture, Client, Counts, DurableTaskRun, EnqueueOptions, FailedTask, TaskRun, TaskState, WorkerTaskRun } from 'disqo';
+import { App, Capture, capture, Client, Counts, EnqueueOptions, FailedTask, TaskRun, TaskState } from 'disqo';
 
 interface Receipt {
   order: number;
@@ -22,15 +22,14 @@ app.queue('mail:*', { rate: [50, 1], groupActive: 2, onExpire: 'dead' });
 app.queue('mail', { rate: 50 });
 export const removed: Promise<string[]> = app.apply();
 export const states: Promise<TaskState>[] = [send.handle('id').state(), app.batchHandle('id').state()];
-export const order: number = capture(app).jobs(send)[0].args.order;
+const captured: Capture = capture(app);
+export const order: number = captured.jobs(send)[0].args.order;
 
 const report = app.task('report', (_: object, { failedTasks }): Promise<FailedTask[]> => failedTasks());
 export const urgent = app.batch([], report.call({}), { priority: 0 });
 
-// Code for version 0.6 has its own stand-in for a Capture, and its own variables for options.
-export const standIn: Capture = { enqueued: () => [], run: async () => undefined, restore: () => undefined };
 declare const options: EnqueueOptions;
-export const scheduling = app.declare<Receipt>('older', options).schedule('older', '@daily', { order: 7 }, options);
+export const scheduling = app.declare<Receipt>('weekly', options).schedule('weekly', '@weekly', { order: 7 }, options);
 
 export const durable = app.task('durable', async (_: object, { step, sleep, sleepUntil, cursor, batch, idempotencyKey }) => {
   const charge: { id: bigint; key: string } = await step('charge', async () => ({ id: 7n, key: idempotencyKey('charge') }));
@@ -49,10 +48,7 @@ export const durable = app.task('durable', async (_: object, { step, sleep, slee
   return counts;
 });
 
-// A function or a stand-in that knows only the older runs stays valid.
-export const plain = app.task('plain', (_: object, run: TaskRun) => run.headers);
-declare const members: Pick<DurableTaskRun, 'job' | 'signal' | 'headers' | 'progress' | 'failedTasks'>;
-export const workerRun: WorkerTaskRun = members;
+export const plain = app.task('plain', (_: object, run: TaskRun) => run.step('last', () => run.job.isLastTry()));
 
 export async function use(): Promise<string> {
   // @ts-expect-error The order is a number.

@@ -10,11 +10,8 @@ export const worker = new Worker(client, ['q'], (job: Job) => {
   throw new Postpone(Number(token), { yield: true });
 });
 
-// A unit test that was written for version 0.6 has its own job, without the newer methods.
-declare const standIn: Pick<Job, 'id' | 'queue' | 'body' | 'tries' | 'kicks' | 'token' | 'signal' | 'progress' | 'setResult' | 'setBody' | 'limitTime' | 'add'>;
-const handler: Handler = (job) => job.id;
-handler(standIn);
-export const older = new Worker(client, ['q'], handler);
+const handler: Handler = (job) => job.isLastTry();
+export const named = new Worker(client, ['q'], handler);
 
 export const server = createServer(worker.monitor());
 

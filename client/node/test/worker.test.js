@@ -68,7 +68,7 @@ test('a follow-up outlasts an outage', async (t) => {
   assert.equal((await client.show(id)).queue, 'next');
 });
 
-test('a lease is renewed with a progress, which a broker of version 0.5 refuses', async (t) => {
+test('a lease is renewed with a progress', async (t) => {
   const { client, work } = await startBroker(t);
   const id = await client.add('q', 'x', { keep: 60, retry: 4, maxTries: 1 });
   work((job) => {

@@ -1,7 +1,7 @@
 import type { Attempt } from '../attempt';
 import { callable, checkOptions, flag, must, timerSpan, word } from '../checks';
 import { Client } from '../client';
-import type { Job, WorkerJob } from '../job';
+import type { Job } from '../job';
 import { labelOf, printable } from '../log';
 import { RunningJob } from '../running-job';
 import { NotReady } from '../verdicts';
@@ -32,8 +32,8 @@ export interface AppOptions {
   outbox?: string;
 }
 
-/** What a running task knows about itself. */
-export interface TaskRun {
+/** What a running task knows about itself, and its steps. */
+export interface TaskRun extends StepMembers {
   readonly job: Job;
   /** That of the job. It aborts when the task is cancelled, or should stop for another reason. */
   readonly signal: AbortSignal;
@@ -42,23 +42,15 @@ export interface TaskRun {
   readonly counts?: Counts;
   /** Says how far the task is, for its handle and the dashboard. */
   progress(text: string): void;
-}
-
-/** A run as a worker passes it. It is apart from TaskRun for the same reason as WorkerJob. */
-export interface WorkerTaskRun extends TaskRun {
-  readonly job: WorkerJob;
   /** Asks the broker for the first 1,000 dead tasks of a batch, if this is its final task. Otherwise the list is empty. */
   failedTasks(): Promise<FailedTask[]>;
 }
-
-/** A run with steps, which is what the function of a task gets. It is apart from WorkerTaskRun for the same reason as WorkerJob. */
-export interface DurableTaskRun extends WorkerTaskRun, StepMembers {}
 
 interface Registered {
   readonly timeLimit?: number;
   readonly required: readonly string[];
   readonly parse?: (args: Record<string, unknown>) => unknown;
-  run(args: unknown, run: DurableTaskRun): unknown;
+  run(args: unknown, run: TaskRun): unknown;
 }
 
 const BATCH_MAX = 10_000;
@@ -95,7 +87,7 @@ export class App {
 
   /** Registers a function as a task. If it throws, the task is retried. Keep its name when the code moves, because waiting jobs have it. */
   task<Args extends object, Result>(
-    name: string, run: (args: Args, run: DurableTaskRun) => Result, options: TaskOptions<Args> = {},
+    name: string, run: (args: Args, run: TaskRun) => Result, options: TaskOptions<Args> = {},
   ): Task<Args, Awaited<Result>> {
     callable(run, 'the function of a task');
     const { timeLimit, parse, ...defaults } = options;
@@ -206,7 +198,7 @@ export class App {
   }
 
   /** @internal The handler of all jobs. A job that is not from a worker needs a host for its steps. */
-  async run(job: WorkerJob, host?: StepHost): Promise<void> {
+  async run(job: Job, host?: StepHost): Promise<void> {
     const { message, counts, failed } = this.read(job);
     if (message.task === BATCH_TASK) {
       return receiveBatch(this.client, job, readState(message.args));
@@ -229,7 +221,7 @@ export class App {
       job.limitTime(task.timeLimit);
     }
     const steps = new StepCalls(this, job, this.client.log, () => host ?? new WorkerHost(RunningJob.attemptOf(job) as Attempt));
-    const run: DurableTaskRun = {
+    const run: TaskRun = {
       job,
       get signal() {
         return job.signal; // reading it tells the worker that the task can see a cancellation
@@ -253,7 +245,7 @@ export class App {
   }
 
   /** Reads the body, and tells the worker the task's name. */
-  private read(job: WorkerJob): ReturnType<typeof readBody> {
+  private read(job: Job): ReturnType<typeof readBody> {
     let task: string | undefined;
     try {
       const read = readBody(job.body);

@@ -1,7 +1,7 @@
 // What a worker's handler does with a batch.
 
 import type { Client } from '../client';
-import type { WorkerJob } from '../job';
+import type { Job } from '../job';
 import { RunningJob } from '../running-job';
 import { Postpone } from '../verdicts';
 import { isOrdered, PARK_TIME } from './batch-run';
@@ -11,7 +11,7 @@ import { State, writeState } from './batch-state';
  * Reports the refusal that the state holds, or else postpones the job and leaves it to the worker's follower. That begins when the broker
  * has taken the postponement, which would otherwise undo a quick return of the job to its queue.
  */
-export async function receiveBatch(client: Client, job: WorkerJob, state: State): Promise<never> {
+export async function receiveBatch(client: Client, job: Job, state: State): Promise<never> {
   job.limitTime(0); // the worker's limit is meant for the application's tasks
   if (state.error !== undefined) {
     job.setBody(writeState({ ...state, error: undefined }));

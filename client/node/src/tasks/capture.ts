@@ -10,18 +10,14 @@ export interface Capture {
   enqueued<Args extends object>(task: Task<Args, unknown>): Args[];
   /** Runs the tasks in the order in which they are due, without waiting. It rejects with the error of the first one that fails. */
   run(): Promise<void>;
-  /** Lets the app use its broker again. */
-  restore(): void;
-}
-
-/** What `capture` returns. It is apart from Capture for the same reason as WorkerJob. */
-export interface TaskCapture extends Capture {
   /** Returns a task's unfinished jobs, the oldest first. */
   jobs<Args extends object>(task: Task<Args, unknown>): CapturedJob<Args>[];
   /** Works like `run`, but lets only so many seconds pass. Tasks that are due later, or sleep for longer, stay as they are. */
   runFor(seconds: number): Promise<void>;
   /** Queues a dead task again with its saved steps, as the dashboard does. It reports whether the task with this ID was dead. */
   retry(id: string): boolean;
+  /** Lets the app use its broker again. */
+  restore(): void;
 }
 
 /** A task as it was enqueued. Options that were not set are left out. */
@@ -37,7 +33,7 @@ export interface CapturedJob<Args> {
 }
 
 /** Keeps the tasks of an app in memory, so that a unit test needs no broker. */
-export function capture(app: App): TaskCapture {
+export function capture(app: App): Capture {
   const earlier = app.backend;
   const memory = new MemoryBackend((job, host) => app.run(job, host), app.declarations);
   const jobs = <Args extends object>(task: Task<Args, unknown>): CapturedJob<Args>[] =>

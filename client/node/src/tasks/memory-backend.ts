@@ -2,7 +2,7 @@
 
 import type { AddOptions } from '../add-options';
 import type { Outcome } from '../client';
-import type { WorkerJob } from '../job';
+import type { Job } from '../job';
 import { reasonOf } from '../text';
 import { Postpone, Retry } from '../verdicts';
 import type { Backend } from './backend';
@@ -61,7 +61,7 @@ export class MemoryBackend implements Backend {
     schedule: async () => undefined,
   };
 
-  constructor(private readonly handle: (job: WorkerJob, host: StepHost) => Promise<void>, private readonly declarations: Declarations) {}
+  constructor(private readonly handle: (job: Job, host: StepHost) => Promise<void>, private readonly declarations: Declarations) {}
 
   inserted({ queue, options }: Target, body: string): void {
     this.add(queue, Buffer.from(body), options);
@@ -283,7 +283,7 @@ export class MemoryBackend implements Backend {
     };
   }
 
-  private jobOf(entry: Entry, traces: Traces): WorkerJob {
+  private jobOf(entry: Entry, traces: Traces): Job {
     return {
       id: entry.id,
       queue: entry.queue,
