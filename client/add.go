@@ -109,7 +109,7 @@ func Unique(key string, stays time.Duration) Option {
 // runs, it may finish, but is not retried. With [Delay], a burst of calls leaves one job, which has the last body.
 //
 // If a reply is lost, Add tries again only with [Repeat], because a repetition can displace a later body. The user needs +deljob. The
-// broker refuses the option with Async or Retry 0, in an ORDERED queue or a Schedule, and while it has a node of version 0.5.
+// broker refuses the option with Async or Retry 0, and in an ORDERED queue or a Schedule.
 func Replace(key string) Option {
 	return func(a *addition) {
 		a.replace = true

@@ -76,10 +76,7 @@ func (c *Client) cancel(ctx context.Context, ids []any) (cancelled bool, err err
 		}
 		return err
 	})
-	switch {
-	case hasCode(err, "BADID"): // an older node takes UNFINISHED for an ID
-		return false, fmt.Errorf("disqo: cannot cancel %q: either that is no job ID, or a node of version 0.5 needs an upgrade: %w", ids[0], err)
-	case err == nil && deleted == 0 && doubt != nil:
+	if err == nil && deleted == 0 && doubt != nil {
 		return false, errors.Join(ErrUnanswered, doubt)
 	}
 	return deleted > 0, err

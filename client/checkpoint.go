@@ -63,7 +63,7 @@ func (c *checkpoint) Check(progressed bool) error {
 }
 
 func (c *checkpoint) CheckReturn() error {
-	if c.job.lease.handling.mayHaveGivenUp() && !c.handler.w.AckOnReturn {
+	if c.job.lease.handling.mayHaveGivenUp() {
 		return c.Check(false)
 	}
 	return c.Ended()

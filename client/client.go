@@ -32,8 +32,6 @@ type Client struct {
 	start      func()        // runs once, at the first use
 	met        atomic.Bool   // a node has answered meetCluster
 	listed     atomic.Bool   // a node has been asked for the others
-
-	warnProgress sync.Once
 }
 
 // New returns a client for the nodes at Addrs. It takes the settings that go-redis has for connections: addresses,

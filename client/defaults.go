@@ -64,8 +64,8 @@ func (c *Client) defaultsOf(ctx context.Context, queue string) queueDefaults {
 	return d
 }
 
-// askDefaults updates the cache. If QGET fails, it returns the last known values, or a TTL of a day: a job must not be refused because the
-// broker is older.
+// askDefaults updates the cache. If QGET fails, it returns the last known values, or a TTL of a day: a job must not be refused because of
+// that.
 func (c *Client) askDefaults(ctx context.Context, queue string, d queueDefaults, known bool) queueDefaults {
 	cache := &c.defaults
 	d.asking = false

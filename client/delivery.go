@@ -16,33 +16,23 @@ type answer struct {
 	value int64
 	node  *node
 	asked time.Time
-	acted bool // the node itself has replied with more than 0
 }
 
 // tell runs a command for a delivered job, at the node first if that works. Each node has the time limit. The value of the
 // answer is 0 if the job has ended, or another worker has it.
-func (c *Client) tell(ctx context.Context, first *node, limit time.Duration, j *Job, words ...any) (answer, error) {
-	return c.tellBy(ctx, first, limit, j, words[0], func(ctx context.Context, n *node) *redis.Cmd { return n.redis.Do(ctx, words...) })
+func (c *Client) tell(ctx context.Context, first *node, limit time.Duration, words ...any) (answer, error) {
+	return c.tellBy(ctx, first, limit, func(ctx context.Context, n *node) *redis.Cmd { return n.redis.Do(ctx, words...) })
 }
 
 // tellBy is tell with a function that sends the command to a node.
-func (c *Client) tellBy(ctx context.Context, first *node, limit time.Duration, j *Job, command any,
-	send func(context.Context, *node) *redis.Cmd,
-) (a answer, err error) {
+func (c *Client) tellBy(ctx context.Context, first *node, limit time.Duration, send func(context.Context, *node) *redis.Cmd) (a answer, err error) {
 	err = c.try(ctx, limit, true, first, func(ctx context.Context, n *node) error {
 		a = answer{node: n, asked: time.Now()}
 		a.value, err = send(ctx, n).Int64()
-		a.acted = a.value > 0
-		switch {
-		case err != nil && !hasCode(err, "NOJOB"):
-			return passing(err)
-		case a.value > 0, n == j.node, err == nil && command == "WORKING":
-			return nil
-		case command == "ACKJOB":
-			a.value = 1 // this node tells those that have the job
+		if hasCode(err, "NOJOB") {
 			return nil
 		}
-		return errElsewhere // an older node without a copy does not pass the command on
+		return passing(err)
 	})
 	return a, err
 }
@@ -67,14 +57,11 @@ func parseFields(reply []any) fields {
 	return f
 }
 
-// show returns the fields of SHOW FULL. LOCAL keeps a broker with "command-scope cluster" from waiting for all nodes.
+// show returns the fields of SHOW FULL. LOCAL keeps the broker from waiting for all nodes.
 func (c *Client) show(ctx context.Context, j *Job) (shown fields, err error) {
 	defer func() { j.noteLastTry(shown) }()
 	err = c.try(ctx, c.answerTime, true, j.node, func(ctx context.Context, n *node) error {
 		reply, err := n.redis.Do(ctx, "SHOW", j.ID, "FULL", "LOCAL").Slice()
-		if hasCode(err, "ERR") { // version 0.4 does not know the word, and does not need it
-			reply, err = n.redis.Do(ctx, "SHOW", j.ID, "FULL").Slice()
-		}
 		if errors.Is(err, redis.Nil) {
 			return errElsewhere
 		} else if err != nil {

@@ -2,21 +2,12 @@ package client
 
 import (
 	"context"
-	"fmt"
 	"slices"
-	"strings"
-	"time"
 
 	"github.com/redis/go-redis/v9"
 
 	"github.com/disqo/disqo/client/internal/pace"
 )
-
-// upgradeTime is after how long a node is asked again with an option that it did not know.
-const upgradeTime = time.Minute
-
-// newerFields are the options of GETJOB that older nodes do not know, oldest first. The last one is only for held jobs.
-var newerFields = [...]any{"WITHTRIES", "WITHKICKS", "WITHCRASHES"}
 
 // order says which jobs to fetch.
 type order struct {
@@ -52,26 +43,10 @@ func (c *Client) fetch(ctx context.Context, o order) (jobs []*Job, err error) {
 		// A worker that stops still reads the reply, because it has to give the jobs back.
 		ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), limit)
 		defer cancel()
-		for range len(newerFields) + 1 {
-			jobs, err = n.fetch(ctx, o)
-			if err == nil || !n.dropUnknownField(err) {
-				break
-			}
-		}
+		jobs, err = n.fetch(ctx, o)
 		return passing(err)
 	})
 	return jobs, err
-}
-
-// dropUnknownField reports whether err refuses one of newerFields, and leaves that one out for a while.
-func (n *node) dropUnknownField(err error) bool {
-	for i, option := range newerFields {
-		if hasCode(err, "ERR") && strings.Contains(err.Error(), fmt.Sprintf("'%s'", option)) {
-			n.lacksUntil[i].Store(time.Now().Add(upgradeTime).Unix())
-			return true
-		}
-	}
-	return false
 }
 
 // fetch makes one round trip. It returns an error only if that brings no job.
@@ -127,19 +102,12 @@ func (n *node) receive(fetches []*redis.Cmd, h *hold) (jobs []*Job) {
 	return jobs
 }
 
-// getJobs returns the commands for an order. At most the first one waits. A node of version 0.4 refuses those that do not.
+// getJobs returns the commands for an order. At most the first one waits.
 func (n *node) getJobs(ctx context.Context, o order) []*redis.Cmd {
 	words := make([]any, 0, 7+len(o.queues))
-	words = append(words, "WITHCOUNTERS", "WITHTOKEN")
-	now := time.Now().Unix()
-	for i, option := range newerFields {
-		if now < n.lacksUntil[i].Load() || option == "WITHCRASHES" && !o.held {
-			break
-		}
-		words = append(words, option)
-	}
+	words = append(words, "WITHCOUNTERS", "WITHTOKEN", "WITHTRIES", "WITHKICKS")
 	if o.held {
-		words = append(words, "HELD")
+		words = append(words, "WITHCRASHES", "HELD")
 	}
 	words = append(words, "FROM")
 	for _, q := range o.queues {

@@ -23,7 +23,7 @@ const (
 const callKeyLength = 15
 
 // FollowUp says that the job continues accepted work, for example as the next step of a chain. The quotas of its queue count it,
-// but do not refuse it if the user may get jobs. A broker of version 0.3 refuses this option.
+// but do not refuse it if the user may get jobs.
 //
 // With the context of a handler, Add repeats the command through a failover or an outage until the worker stops, and adds the job
 // once, unless it is done and 30 seconds old when the repetition arrives. Use [Job.Step] to add it once even if the handler runs again.

@@ -138,7 +138,7 @@ func (h *handler) do(ctx context.Context, j *Job) {
 	err = h.w.Handle(handling, j)
 	returned = true
 	finished = err == nil && !handling.mayHaveGivenUp()
-	if err == nil && !finished && !h.w.AckOnReturn {
+	if err == nil && !finished {
 		err = ErrLeaseLost
 	}
 }

@@ -13,7 +13,7 @@ const isolationMax = 10 * time.Minute
 type isolation struct {
 	mu      sync.Mutex
 	active  int                // handlers that fetch, run or report a job, except those past their time limit
-	waits   int                // calls of Wait and WaitResult, during which no job is isolated
+	waits   int                // calls of WaitResult, during which no job is isolated
 	over    chan struct{}      // closed when the suspect has ended; nil: there is none
 	drained context.CancelFunc // tells the suspect that its handler is the only active one
 }

@@ -13,7 +13,7 @@ type Job struct {
 	Queue string
 	Body  []byte
 	Tries int   // earlier deliveries that failed or whose lease ran out; it may be too low after a fault, but never too high
-	Kicks int   // how often the job was put back after it had died; 0 from a node of version 0.3
+	Kicks int   // how often the job was put back after it had died
 	Token int64 // grows with each delivery of the job, so a database can refuse what a late worker writes
 
 	client *Client
@@ -63,10 +63,10 @@ func (j *Job) retries() bool { return j.tag()%2 == 1 }
 // ttl returns the TTL with which the job was added, to within two minutes. An id can say at most 45 days.
 func (j *Job) ttl() time.Duration { return time.Duration(j.tag()&^1) * time.Minute }
 
-// parseJob returns the job in a row of the reply to GETJOB with counters, a token and perhaps newerFields, nil if there is none.
+// parseJob returns the job in a row of the reply to GETJOB with the options of getJobs, nil if there is none.
 func parseJob(row any) *Job {
 	f, _ := row.([]any)
-	if len(f) < 9 {
+	if len(f) < 13 {
 		return nil
 	}
 	j := &Job{got: time.Now()}
@@ -74,19 +74,13 @@ func parseJob(row any) *Job {
 	j.ID, _ = f[1].(string)
 	body, _ := f[2].(string)
 	j.Body = []byte(body)
-	// Without tries, only nacks count: additional deliveries include takeovers, in which no worker had the job.
 	nacks, _ := f[4].(int64)
-	tries := nacks
-	if len(f) >= 11 {
-		tries, _ = f[10].(int64)
-	}
+	tries, _ := f[10].(int64)
+	kicks, _ := f[12].(int64)
 	j.Tries = int(tries)
+	j.Kicks = int(kicks)
 	j.expiries = int(max(0, tries-nacks))
-	if len(f) >= 13 {
-		kicks, _ := f[12].(int64)
-		j.Kicks = int(kicks)
-	}
-	if len(f) >= 15 {
+	if len(f) >= 15 { // only a held job has this field
 		crashes, _ := f[14].(int64)
 		j.crashes = int(crashes)
 	}
@@ -122,7 +116,7 @@ type buried struct{ error }
 func (b *buried) Unwrap() error { return b.error }
 
 // Fail returns an error that ends the job as a failure. Unlike a buried job, it cannot be put back. It counts for BREAKER, and
-// [Client.WaitResult] reports it as Dead. A node of version 0.3 ends it as done.
+// [Client.WaitResult] reports it as Dead.
 func Fail(err error) error {
 	if err == nil {
 		err = errors.New("failed")
@@ -154,8 +148,8 @@ type retryAfter struct {
 func (r *retryAfter) Unwrap() error { return r.error }
 
 // Postpone returns an error that lets the job come again after this time. It uses up none of MaxTries. Each handler can
-// postpone by 0 once a second; further jobs wait for a second. If the job's TTL would end first, it is extended; with
-// version 0.3, a new job replaces it. A TTL of less than a day is taken as a deadline instead: then the job is dead.
+// postpone by 0 once a second; further jobs wait for a second. If the job's TTL would end first, it is extended.
+// A TTL of less than a day is taken as a deadline instead: then the job is dead.
 func Postpone(d time.Duration) error { return postponed{wait: d} }
 
 // PostponeGroup is like [Postpone], but no job of the same [Group] is delivered meanwhile, as after HTTP 429. The time is at least
@@ -165,7 +159,7 @@ func PostponeGroup(d time.Duration) error {
 }
 
 // Yield is like [Postpone], but the job goes behind those that wait, and does not block its ORDERED group meanwhile. Use it to wait for
-// another job. While the cluster has a node of version 0.3, the job keeps its place, and the worker logs an error.
+// another job.
 func Yield(d time.Duration) error { return postponed{wait: d, option: yieldPlace} }
 
 type postponed struct {

@@ -93,14 +93,8 @@ func (l *lease) beat() {
 	if !l.known && l.again == 0 {
 		limit = time.Second // the lease may be short
 	}
-	a, err := l.renew(ctx, min(l.c.answerTime, limit))
-	if hasCode(err, "TOOLATE") && !l.known {
-		// A node of version 0.2 renews no lease after half of the TTL, so only SHOW says when this one ends.
-		if shown, err := l.c.show(ctx, l.job); err == nil {
-			l.until = l.job.got.Add(time.Duration(shown.numbers["retry"]) * time.Second)
-			l.known = true
-		}
-	}
+	words := append([]any{"WORKING", l.job.delivery()}, l.progressOption()...)
+	a, err := l.c.tell(ctx, l.node, min(l.c.answerTime, limit), words...)
 	switch left := time.Until(l.until); {
 	case err == nil && a.value > 0:
 		l.retry = time.Duration(a.value) * time.Second
@@ -109,25 +103,12 @@ func (l *lease) beat() {
 		l.until = a.asked.Add(l.retry)
 		l.again = 0
 		l.beatAfter(min(l.retry/beatParts, longestBeat))
-	case err == nil, errors.Is(err, errElsewhere), left <= 0:
+	case err == nil, left <= 0:
 		l.end(ErrLeaseLost)
 	default:
 		l.again = min(max(beatAgain, 2*l.again), l.retry/beatParts, time.Second)
 		l.beatAfter(min(l.again, left))
 	}
-}
-
-// renew sends WORKING, with the handler's progress if the node takes that. Each node has the time limit.
-func (l *lease) renew(ctx context.Context, limit time.Duration) (answer, error) {
-	words := []any{"WORKING", l.job.delivery()}
-	if option := l.progressOption(); option != nil {
-		a, err := l.c.tell(ctx, l.node, limit, l.job, append(words, option...)...)
-		if !isRefusal(err) || !hasCode(err, "ERR") {
-			return a, err
-		}
-		l.muteProgress(err)
-	}
-	return l.c.tell(ctx, l.node, limit, l.job, words...)
 }
 
 func (l *lease) beatAfter(d time.Duration) {
@@ -152,7 +133,7 @@ func (l *lease) beginBeat() bool {
 
 // untilBeat returns the time until the next beat. The caller holds mu.
 func (l *lease) untilBeat() time.Duration {
-	if l.progress.isUrgent() {
+	if l.progress.changed {
 		return min(time.Until(l.due), progressPause-time.Since(l.progress.lastBeat))
 	}
 	return time.Until(l.due)

@@ -14,7 +14,7 @@ import (
 // introduce asks a node to announce its stop, and names the connection unless it has a name. The broker shows that name as the worker of a job.
 func introduce(ctx context.Context, conn *redis.Conn) error {
 	name := redis.NewCmd(ctx, "client", "getname")
-	_ = runAll(ctx, conn.Pipeline(), []*redis.Cmd{redis.NewCmd(ctx, "client", "capa", "leaving"), name}) // older nodes refuse the first
+	_ = runAll(ctx, conn.Pipeline(), []*redis.Cmd{redis.NewCmd(ctx, "client", "capa", "leaving"), name}) // the connection works without the first
 	err := name.Err()
 	if errors.Is(err, redis.Nil) {
 		err = conn.ClientSetName(ctx, processName()).Err()

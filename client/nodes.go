@@ -11,7 +11,6 @@ import (
 	"slices"
 	"strings"
 	"sync"
-	"sync/atomic"
 	"time"
 
 	"github.com/redis/go-redis/v9"
@@ -48,9 +47,6 @@ type node struct {
 	inUse    sync.RWMutex
 	redis    *redis.Client
 	blocking *redis.Client // for commands that wait, such as GETJOB
-
-	// For each of newerFields, the Unix time before which GETJOB leaves it out: the node or its leader did not know it.
-	lacksUntil [len(newerFields)]atomic.Int64
 
 	// nodes.mu guards the rest.
 	listed   listing

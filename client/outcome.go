@@ -14,7 +14,7 @@ const (
 	firstBackoff   = time.Second
 	longestBackoff = 300 * time.Second
 
-	// These come first among the options, so that a report can leave them out.
+	// These come first among the options of a report.
 	restGroup  = "GROUP"
 	yieldPlace = "YIELD"
 	asFailure  = "FAILED"
@@ -171,7 +171,7 @@ func (h *handler) outlast(ctx context.Context, j *Job, shown fields, known bool,
 	j.revision.instead = func(error) verdict { return h.replace(ctx, j, shown, d) }
 }
 
-// replace is the verdict for a delayed job whose TTL the broker cannot extend, as in version 0.3. The job's group does not rest: that
+// replace is the verdict for a delayed job whose TTL the broker cannot extend. The job's group does not rest: that
 // takes a job that waits after a NACK.
 func (h *handler) replace(ctx context.Context, j *Job, shown fields, d time.Duration) verdict {
 	once := Unique(j.key("replacement"), stepKeyTime)

@@ -38,15 +38,11 @@ func (c *Client) Progress(ctx context.Context, id string) (text string, err erro
 
 // progress is what a lease knows about its handler's text. The mutex of the lease guards it.
 type progress struct {
-	text       string
-	set        bool      // the handler has given a text, perhaps an empty one
-	changed    bool      // since the last beat began
-	lastBeat   time.Time // when that was
-	mutedUntil time.Time // an older node has refused the option
+	text     string
+	set      bool      // the handler has given a text, perhaps an empty one
+	changed  bool      // since the last beat began
+	lastBeat time.Time // when that was
 }
-
-// isUrgent reports whether a beat should come early to carry the text.
-func (p *progress) isUrgent() bool { return p.changed && time.Now().After(p.mutedUntil) }
 
 func (l *lease) setProgress(text string) {
 	l.mu.Lock()
@@ -72,19 +68,8 @@ func (l *lease) progressOption() []any {
 	p := &l.progress
 	p.changed = false
 	p.lastBeat = time.Now()
-	if !p.set || p.lastBeat.Before(p.mutedUntil) {
+	if !p.set {
 		return nil
 	}
 	return []any{"PROGRESS", p.text}
-}
-
-// muteProgress leaves the text out for a while, because a node has refused it with err.
-func (l *lease) muteProgress(err error) {
-	l.c.warnProgress.Do(func() {
-		log := l.job.execution.handler.logFor(l.job)
-		log.Warn("disqo: leases are renewed without their progress; upgrade the nodes of version 0.5", "error", err)
-	})
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	l.progress.mutedUntil = time.Now().Add(upgradeTime)
 }

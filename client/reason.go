@@ -11,7 +11,7 @@ import (
 // The sizes of a reason's parts, in bytes.
 const (
 	reasonMax    = 8192
-	firstLineMax = 512           // all that a node of version 0.3 takes
+	firstLineMax = 512           // the broker groups jobs by it, and WAITJOB returns no more
 	messageMax   = reasonMax / 2 // of a message that is too long for the first line; the rest is for the trace
 )
 
@@ -68,7 +68,7 @@ func cutText(text string, size int) string {
 }
 
 // withShortReason returns the options with as much of their reason as every node takes, if err has refused its size; otherwise nil.
-// Version 0.3 refuses a long reason, and so does a node whose max-job-size is smaller.
+// A node refuses a reason that exceeds its max-job-size.
 func withShortReason(options []any, err error) []any {
 	hasReason := len(options) >= 2 && (options[0] == "REASON" || options[0] == asFailure)
 	if !hasReason || !isRefusal(err) {

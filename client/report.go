@@ -2,7 +2,6 @@ package client
 
 import (
 	"context"
-	"errors"
 	"slices"
 	"sync"
 	"time"
@@ -104,14 +103,14 @@ func (h *handler) send(ctx context.Context, r *report) error {
 		name = j.delivery()
 	}
 	words := slices.Concat([]any{r.command, name}, r.options, r.revision.options(r.command))
-	changed, err := c.tellBy(ctx, r.first, c.answerTime, j, r.command, func(ctx context.Context, n *node) *redis.Cmd {
+	changed, err := c.tellBy(ctx, r.first, c.answerTime, func(ctx context.Context, n *node) *redis.Cmd {
 		return h.sendTo(ctx, n, r, words)
 	})
 	switch {
-	case err == nil, errors.Is(err, errElsewhere):
+	case err == nil:
 		// The reply to NACK or BURY for a job with RETRY 0 is always 0, but no other worker can have that job.
 		alwaysZero := !j.retries() && r.command != "ACKJOB"
-		r.accepted = changed.acted || alwaysZero
+		r.accepted = changed.value > 0 || alwaysZero
 		if changed.value == 0 && j.retries() {
 			h.logFor(j).Warn("disqo: another worker may have the job by now, or it was cancelled", "command", r.command)
 		}
@@ -145,7 +144,7 @@ func (h *handler) sendTo(ctx context.Context, n *node, r *report, words []any) *
 	return reply
 }
 
-// simplify removes the part of a report that an older or full node may have refused, and reports whether there was one.
+// simplify removes the part of a report that a node may have refused, and reports whether there was one.
 func (h *handler) simplify(r *report, err error) bool {
 	begins := func(option string) bool { return len(r.options) > 0 && r.options[0] == option }
 	log := h.logFor(r.job).With("error", err)
@@ -162,15 +161,7 @@ func (h *handler) simplify(r *report, err error) bool {
 	case unrevised:
 		log.Error("disqo: a job is given back without its new body and TTL")
 		r.revision = revision{}
-	case !isRefusal(err):
-		return false
-	case begins(asFailure):
-		log.Error("disqo: a failed job is acknowledged as done")
-		r.options = nil
-	case begins(yieldPlace):
-		log.Error("disqo: a job is postponed, but keeps its place")
-		r.options = r.options[1:]
-	case begins(restGroup):
+	case begins(restGroup) && isRefusal(err):
 		log.Error("disqo: a job is postponed without its group")
 		r.options = r.options[1:]
 	default:

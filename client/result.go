@@ -22,6 +22,13 @@ const resultMax = 1 << 20
 // acknowledges the job without a result.
 func (j *Job) SetResult(result []byte) { j.result = result }
 
+// How a job can end.
+const (
+	Done = "done"
+	Dead = "dead" // it failed too often, was buried, or has expired
+	Gone = "gone" // it was deleted, or no node knows it any more
+)
+
 // Outcome is how a job has ended.
 type Outcome struct {
 	Status string // Done, Dead or Gone
@@ -43,8 +50,6 @@ func (c *Client) WaitResult(ctx context.Context, id string) (Outcome, error) {
 		switch {
 		case err == nil:
 			return parseOutcome(reply)
-		case hasCode(err, "ERR") && strings.Contains(err.Error(), "wrong number of arguments"):
-			return Outcome{}, fmt.Errorf("disqo: a node of version 0.2 has no results: upgrade it, or use Wait: %w", err)
 		case isRefusal(err):
 			return Outcome{}, err
 		case ctx.Err() != nil:
@@ -56,6 +61,12 @@ func (c *Client) WaitResult(ctx context.Context, id string) (Outcome, error) {
 			wait = min(2*wait, longestPause)
 		}
 	}
+}
+
+// Wait is like [Client.WaitResult], but returns only the status: Done, Dead or Gone.
+func (c *Client) Wait(ctx context.Context, id string) (outcome string, err error) {
+	ended, err := c.WaitResult(ctx, id)
+	return ended.Status, err
 }
 
 // waitJob runs one WAITJOB. go-redis does not interrupt a read. So if ctx ends first, the command goes on in the background
@@ -103,8 +114,5 @@ func (h *handler) resultOption(j *Job) []any {
 
 // dropResult reports a result that does not reach the broker.
 func (h *handler) dropResult(j *Job, err error) {
-	if hasCode(err, "BADID") { // it takes the word RESULT for an id
-		err = fmt.Errorf("a node of version 0.2 takes no results: %w", err)
-	}
 	h.logFor(j).Error("disqo: a job is acknowledged without its result", "error", err)
 }

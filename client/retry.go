@@ -8,7 +8,7 @@ import (
 // SetBody sets the body with which the job comes again if the handler fails or postpones it, for example to save its progress. It stays
 // the same job. A nil body is none, unlike an empty one. The handler must not change the bytes afterwards.
 //
-// The broker refuses that if it is full, or has a node of version 0.3. The worker then logs an error, and gives the job back unchanged.
+// The broker refuses that if it is full, or the body is too large. The worker then logs an error, and gives the job back unchanged.
 func (j *Job) SetBody(body []byte) { j.revision.body = body }
 
 // ExtendTTL lets the job live for at least this time after the handler has failed or postponed it. The broker can refuse that like

@@ -20,7 +20,6 @@ type run struct {
 	supply   *supply
 	backlog  backlog
 	warnShow sync.Once
-	warnSave sync.Once
 	linked   link.Worker
 
 	handling context.Context // of the jobs; it ends when StopTime is over

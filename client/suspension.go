@@ -47,7 +47,7 @@ const shortestLife = time.Minute
 func (h *handler) suspend(j *Job, s *suspension, r revision) *report {
 	if s.cause != nil {
 		if s.outcome == deferred {
-			h.logUnsaved(j, s.cause)
+			h.logFor(j).Warn("disqo: a task is given back with its steps, because the broker has not confirmed their save", "error", s.cause)
 		}
 		return h.newReport(j, verdict{command: "NACK", options: []any{"FREE"}, outcome: s.outcome}, r)
 	}
@@ -62,18 +62,6 @@ func (h *handler) suspend(j *Job, s *suspension, r revision) *report {
 		later.option = yieldPlace
 	}
 	return h.newReport(j, later.verdict("FREE", "DELAY", delay), r)
-}
-
-// logUnsaved warns only once of a refusal, because an older node refuses each step.
-func (h *handler) logUnsaved(j *Job, err error) {
-	warn := func() {
-		h.logFor(j).Warn("disqo: a task is given back with its steps, because the broker has not confirmed their save", "error", err)
-	}
-	if isRefusal(err) {
-		h.warnSave.Do(warn)
-	} else {
-		warn()
-	}
 }
 
 // beforeBury saves what a BURY cannot carry.

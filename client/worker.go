@@ -20,10 +20,6 @@ type Worker struct {
 	// its connection breaks: then the context of the handler ends, and another worker may have the job.
 	Held bool
 
-	// AckOnReturn acknowledges a job whose handler returns nil after it has seen that its lease is lost, as version 0.4
-	// did. That has no effect if another worker has got the job meanwhile.
-	AckOnReturn bool
-
 	// TimeLimit is how long a handler may run; 0: no limit. Then its context ends with the cause ErrTimeLimit, and the job has failed,
 	// even if the handler hangs. The handler keeps its place among the Handlers until it returns. What it returns then is ignored, except
 	// that nil still ends the job if the handler has not watched its context. A handler that still runs 5 seconds later is stuck: the

@@ -33,25 +33,6 @@ func TestProgress(t *testing.T) {
 	})
 }
 
-// A node of version 0.5 refuses the option. The lease is renewed all the same.
-func TestProgressAtOlderNode(t *testing.T) {
-	t.Parallel()
-	newScenario(t, allDrivers, startNode(t)).step("report", func(t *testing.T, a *app) {
-		p := a.behindProxy()
-		p.setRule(always(`^WORKING \S+ PROGRESS `, refuse("ERR wrong number of arguments for 'working' command")))
-		a.begin("progress")
-		p.await(t, 1, `^WORKING \S+ PROGRESS `)
-		until(t, "a renewal follows the refusal", func() bool {
-			renewals := p.seen(`^WORKING `)
-			return !renewals[len(renewals)-1].fault.withhold
-		})
-		a.open("a-more")
-		a.open("a")
-		a.awaitAcknowledged()
-		require.Equal(t, "start a\ndone a\n", a.notes())
-	})
-}
-
 // The job fails at the limit, and the worker goes on when the handler has ended.
 func TestTimeLimit(t *testing.T) {
 	t.Parallel()

@@ -94,16 +94,10 @@ func TestCancelKeyDuringReplace(t *testing.T) {
 	require.Empty(t, id)
 }
 
-func TestCancelAtOlderNode(t *testing.T) {
+func TestCancelOfMalformedID(t *testing.T) {
 	t.Parallel()
-	c := refusing(t, servertest.Start(t).Addr, func(request string) string {
-		if strings.Contains(request, "UNFINISHED") {
-			return "BADID Invalid Job ID format."
-		}
-		return ""
-	})
-	_, err := c.Cancel(t.Context(), add(t, c, "q"))
-	require.ErrorContains(t, err, "version 0.5")
+	_, err := connect(t, servertest.Start(t).Addr).Cancel(t.Context(), "x")
+	require.ErrorContains(t, err, "BADID")
 }
 
 // Two nodes have each taken the key before they met, as in a partition.

@@ -33,7 +33,7 @@ func TestWait(t *testing.T) {
 				ends <- outcome
 			}()
 			servertest.Until(t, "it waits", servertest.Timeout, func() bool {
-				return slices.ContainsFunc(all, func(n *servertest.Client) bool { return n.Do("PUBSUB", "CHANNELS", "disqo:job:*") != "*0\r\n" })
+				return slices.ContainsFunc(all, func(n *servertest.Client) bool { return n.Info("clients", "blocked_clients") == "1" })
 			})
 			require.Equal(t, ":1\r\n", other.Do(command, id))
 			outcome := <-ends

@@ -88,25 +88,6 @@ func TestYield(t *testing.T) {
 	require.Equal(t, second, next(t, jobs).ID)
 }
 
-// A job still ends or waits if the broker refuses the options that version 0.3 lacks.
-func TestOutcomesBesideOldNodes(t *testing.T) {
-	t.Parallel()
-	for field, err := range map[string]error{"backing-off": client.Yield(time.Hour), "ended-at": client.Fail(nil)} {
-		c := refusing(t, disqotest.Start(t).Addr, func(request string) string {
-			for word, refusal := range map[string]string{"WITHKICKS": "ERR syntax error: 'WITHKICKS'", "YIELD": "OLDNODE upgrade", "FAILED": "BADID Invalid"} {
-				if strings.Contains(request, "\n"+word+"\r") {
-					return refusal
-				}
-			}
-			return ""
-		})
-		c.Log = slog.New(slog.DiscardHandler)
-		id := add(t, c, "q", client.Keep(time.Hour))
-		next(t, ended(t, c, returning(err)))
-		require.NotZero(t, show(t, c, id)[field])
-	}
-}
-
 // On a queue that does not tell its groups apart, the job still waits.
 func TestPostponeGroupWithoutGroups(t *testing.T) {
 	t.Parallel()
@@ -132,7 +113,7 @@ func TestSuccessorKeepsGroup(t *testing.T) {
 	require.Equal(t, "ann", show(t, c, successor)["group"])
 }
 
-// The TTL of the queue takes the place of the day, unless the broker is older.
+// The TTL of the queue takes the place of the day, unless the broker refuses QGET.
 func TestTTLOfQueue(t *testing.T) {
 	t.Parallel()
 	b := disqotest.Start(t)
@@ -140,11 +121,11 @@ func TestTTLOfQueue(t *testing.T) {
 	qset(t, c, "TTL", 600)
 	require.InDelta(t, 600, show(t, c, add(t, c, "q"))["ttl"], 60)
 	require.InDelta(t, 4200, show(t, c, add(t, c, "q", client.Delay(time.Hour)))["ttl"], 60)
-	older := refusing(t, b.Addr, func(request string) string {
+	refused := refusing(t, b.Addr, func(request string) string {
 		if strings.Contains(request, "QGET") {
 			return "ERR unknown command 'QGET'"
 		}
 		return ""
 	})
-	require.InDelta(t, 90_000, show(t, c, add(t, older, "q", client.Delay(time.Hour)))["ttl"], 60)
+	require.InDelta(t, 90_000, show(t, c, add(t, refused, "q", client.Delay(time.Hour)))["ttl"], 60)
 }

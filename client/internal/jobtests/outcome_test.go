@@ -111,11 +111,11 @@ func TestPostponeBeyondTTL(t *testing.T) {
 	require.InDelta(t, 31*86400, fields["ttl"], 60)
 }
 
-// withoutRevisions returns a client of a new broker that refuses NACK TTL, as it does beside a node of version 0.3.
+// withoutRevisions returns a client of a new broker that refuses NACK TTL.
 func withoutRevisions(t *testing.T) *client.Client {
 	return refusing(t, servertest.Start(t).Addr, func(request string) string {
 		if strings.Contains(request, "NACK") && strings.Contains(request, "\nTTL\r") {
-			return "OLDNODE a node of version 0.3 is a member"
+			return "ERR refused"
 		}
 		return ""
 	})

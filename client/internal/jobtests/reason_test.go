@@ -5,9 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
-	"regexp"
 	"runtime"
-	"strconv"
 	"strings"
 	"testing"
 	"unicode/utf8"
@@ -74,18 +72,8 @@ func TestReasonIsRefused(t *testing.T) {
 	t.Parallel()
 	long := tracedError{"busy", longTrace}
 	want := "busy\nnearest\n" + strings.Repeat("€", 166)
-	size := regexp.MustCompile(`REASON\r\n\$(\d+)`)
-	asOldNode := func(request string) string {
-		if m := size.FindStringSubmatch(request); m != nil {
-			if n, _ := strconv.Atoi(m[1]); n > 512 {
-				return fmt.Sprintf("ERR REASON of %d bytes exceeds 512", n)
-			}
-		}
-		return ""
+	for _, err := range []error{long, client.Bury(long), client.Fail(long)} {
+		small := servertest.Start(t, "--max-job-size", "1kb")
+		require.Equal(t, want, failOnce(t, connect(t, small.Addr), returning(err)))
 	}
-	for _, err := range []error{long, client.Bury(long)} {
-		require.Equal(t, want, failOnce(t, refusing(t, servertest.Start(t).Addr, asOldNode), returning(err)))
-	}
-	small := servertest.Start(t, "--max-job-size", "1kb")
-	require.Regexp(t, "^"+want, failOnce(t, connect(t, small.Addr), returning(client.Fail(long))))
 }

@@ -74,7 +74,6 @@ func TestResultIsDropped(t *testing.T) {
 		refusal string
 	}{
 		"the limit is 1048576": {mebibyte + 1, ""},
-		"version 0.2":          {1, "BADID Invalid Job ID format."},
 		"OOM":                  {1, "OOM no memory"},
 	} {
 		t.Run(logged, func(t *testing.T) {
@@ -97,8 +96,7 @@ func TestResultIsDropped(t *testing.T) {
 
 func TestWaitResultErrors(t *testing.T) {
 	t.Parallel()
-	b := disqotest.Start(t)
-	c := b.Client(t)
+	c := disqotest.Start(t).Client(t)
 	id := add(t, c, "q")
 	ctx, cancel := context.WithTimeout(t.Context(), 50*time.Millisecond)
 	defer cancel()
@@ -106,14 +104,6 @@ func TestWaitResultErrors(t *testing.T) {
 	require.ErrorIs(t, err, context.DeadlineExceeded)
 	_, err = c.WaitResult(t.Context(), "x")
 	require.ErrorContains(t, err, "BADID")
-	old := refusing(t, b.Addr, func(request string) string {
-		if strings.Contains(request, "WITHRESULT") {
-			return "ERR wrong number of arguments for 'waitjob' command"
-		}
-		return ""
-	})
-	_, err = old.WaitResult(t.Context(), id)
-	require.ErrorContains(t, err, "version 0.2")
 }
 
 func TestWaitResultOutlastsItsNode(t *testing.T) {

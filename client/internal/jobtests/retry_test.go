@@ -18,7 +18,7 @@ import (
 // A job comes again with the body that its handler has set. If the broker refuses that, it comes again unchanged.
 func TestSetBody(t *testing.T) {
 	t.Parallel()
-	for _, refusal := range []string{"", "OLDNODE upgrade", "ERR syntax error", "OOM no memory"} {
+	for _, refusal := range []string{"", "ERR job of 2000 bytes exceeds max-job-size 1024", "OOM no memory"} {
 		t.Run(refusal, func(t *testing.T) {
 			t.Parallel()
 			c := refusing(t, disqotest.Start(t).Addr, func(request string) string {

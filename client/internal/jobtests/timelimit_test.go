@@ -33,7 +33,7 @@ func TestTimeLimit(t *testing.T) {
 			c := disqotest.Start(t).Client(t)
 			id := add(t, c, "q", client.Backoff(time.Hour, time.Hour))
 			var cause error
-			errs := limited(t, client.Worker{Client: c, AckOnReturn: true, Handle: func(ctx context.Context, j *client.Job) error {
+			errs := limited(t, client.Worker{Client: c, Handle: func(ctx context.Context, j *client.Job) error {
 				<-ctx.Done()
 				cause = context.Cause(ctx)
 				j.SetBody([]byte("too late"))

@@ -42,33 +42,6 @@ func TestTakeoverIsNoTry(t *testing.T) {
 	require.Zero(t, j.Tries)
 }
 
-// A node of version 0.2 knows no WITHTRIES, and may refuse WORKING. Then the handler hears when its lease is over.
-func TestOlderNode(t *testing.T) {
-	t.Parallel()
-	srv := servertest.Start(t)
-	c := refusing(t, srv.Addr, func(request string) string {
-		switch {
-		case strings.Contains(request, "WITHTRIES"):
-			return "ERR syntax error: 'WITHTRIES', expected FROM"
-		case strings.Contains(request, "WORKING"):
-			return "TOOLATE Half of job TTL already elapsed"
-		}
-		return ""
-	})
-	d := srv.Dial(t)
-	id := d.Job("q", "b", "RETRY", "1")
-	d.Do("GETJOB", "FROM", "q")
-	d.Do("NACK", id)
-	causes := make(chan error, 10)
-	jobs := ended(t, c, func(ctx context.Context, _ *client.Job) error {
-		<-ctx.Done()
-		causes <- context.Cause(ctx)
-		return nil
-	})
-	require.ErrorIs(t, next(t, causes), client.ErrLeaseLost)
-	require.Equal(t, 1, next(t, jobs).Tries)
-}
-
 // A job that has waited for most of its TTL stays with its worker. The handler hears when the TTL ends.
 func TestLeaseUntilTTL(t *testing.T) {
 	t.Parallel()

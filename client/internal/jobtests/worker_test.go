@@ -146,25 +146,14 @@ func TestPostpone(t *testing.T) {
 // The context of a handler ends when another worker gets its job, and the job is left to that one.
 func TestLostLease(t *testing.T) {
 	t.Parallel()
-	require.ErrorIs(t, loseLease(t, &client.Worker{}), client.ErrLeaseLost)
-}
-
-func TestLostLeaseWithAckOnReturn(t *testing.T) {
-	t.Parallel()
-	require.NoError(t, loseLease(t, &client.Worker{AckOnReturn: true}))
-}
-
-// loseLease runs a handler that returns nil when another consumer has its job. It returns the error that Done gets.
-func loseLease(t *testing.T, w *client.Worker) (outcome error) {
 	srv := servertest.StartManual(t)
 	c := connect(t, srv.Addr)
 	id, err := c.Add(t.Context(), "q", nil, client.Retry(time.Minute))
 	require.NoError(t, err)
 	running, stop := context.WithCancel(t.Context())
 	defer stop()
-	var cause error
-	w.Client = c
-	w.Queues = []string{"q"}
+	var cause, outcome error
+	w := client.Worker{Client: c, Queues: []string{"q"}}
 	w.Done = func(_ *client.Job, _ time.Duration, err error) { outcome = err }
 	w.Handle = func(ctx context.Context, _ *client.Job) error {
 		stop() // so the worker asks for no other job
@@ -184,5 +173,5 @@ func loseLease(t *testing.T, w *client.Worker) (outcome error) {
 	require.NoError(t, <-stopped)
 	require.ErrorIs(t, cause, client.ErrLeaseLost)
 	require.Contains(t, d.Do("SHOW", id), id, "a handler that gives up must not remove the job")
-	return outcome
+	require.ErrorIs(t, outcome, client.ErrLeaseLost)
 }

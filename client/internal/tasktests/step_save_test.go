@@ -17,7 +17,7 @@ import (
 )
 
 func TestUnconfirmedSaveGivesTheJobBack(t *testing.T) {
-	for _, reply := range []string{"-ERR syntax error", "-TRYAGAIN no leader", "-LEAVING This node is stopping", "-MISCONF the disk is full", drop} {
+	for _, reply := range []string{"-NOPERM no permission", "-TRYAGAIN no leader", "-LEAVING This node is stopping", "-MISCONF the disk is full", drop} {
 		t.Run(reply, func(t *testing.T) {
 			s := newShop(t)
 			var ran trail

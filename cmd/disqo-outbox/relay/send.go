@@ -180,14 +180,14 @@ func begins(err error, words string) bool {
 	return ok && strings.HasPrefix(reply.Error(), words)
 }
 
-// isFinal reports whether the broker has refused the row itself. A missing right or an old node is a matter of the cluster.
+// isFinal reports whether the broker has refused the row itself. A missing right or a disabled command is a matter of the cluster.
 func isFinal(err error) bool {
 	reply, ok := errors.AsType[redis.Error](err)
 	if !ok || errors.Is(err, client.ErrUnanswered) {
 		return false
 	}
 	code, message, _ := strings.Cut(reply.Error(), " ")
-	ofTheCluster := slices.ContainsFunc([]string{"unknown command", "version 0.5", "max-queues", "max number of clients"}, func(words string) bool {
+	ofTheCluster := slices.ContainsFunc([]string{"unknown command", "max-queues", "max number of clients"}, func(words string) bool {
 		return strings.Contains(message, words)
 	})
 	return code == "WRONGTYPE" || code == "ERR" && !ofTheCluster
