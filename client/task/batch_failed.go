@@ -53,7 +53,8 @@ func (r *Run) FailedTasks(ctx context.Context) ([]FailedTask, error) {
 func parseFailed(id string, shown any) FailedTask {
 	t := FailedTask{ID: id, Number: -1}
 	key, _ := field(shown, "unique").(string)
-	if number, err := strconv.Atoi(key[strings.LastIndexByte(key, ':')+1:]); err == nil {
+	_, position, _ := strings.CutLast(key, ":")
+	if number, err := strconv.Atoi(position); err == nil {
 		t.Number = number
 	}
 	body, _ := field(shown, "body").(string)

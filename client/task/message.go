@@ -4,6 +4,8 @@ import (
 	"bytes"
 	"context"
 	"encoding/json"
+	"encoding/json/jsontext"
+	jsonv2 "encoding/json/v2"
 	"errors"
 	"fmt"
 )
@@ -29,16 +31,10 @@ func through(ctx context.Context, middleware []Middleware, m *Message, last func
 	return middleware[0](ctx, m, func(ctx context.Context) error { return through(ctx, middleware[1:], m, last) })
 }
 
-// encode is like json.Marshal, but leaves <, > and & as they are, so that people can read and match them.
-func encode(value any) ([]byte, error) {
-	var text bytes.Buffer
-	encoder := json.NewEncoder(&text)
-	encoder.SetEscapeHTML(false)
-	if err := encoder.Encode(value); err != nil {
-		return nil, err
-	}
-	return bytes.TrimSuffix(text.Bytes(), []byte("\n")), nil
-}
+// encoding is that of json.Marshal, but leaves <, > and & as they are, so that people can read and match them.
+var encoding = jsonv2.JoinOptions(json.DefaultOptionsV1(), jsontext.EscapeForHTML(false))
+
+func encode(value any) ([]byte, error) { return jsonv2.Marshal(value, encoding) }
 
 func newMessage(name string, args any) (*Message, error) {
 	encoded, err := encode(args)

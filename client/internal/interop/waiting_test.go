@@ -87,9 +87,10 @@ func cpuTime(t *testing.T, p *os.Process) time.Duration {
 	if err != nil {
 		servertest.Missing(t, "the CPU time of a process needs Linux: %v", err)
 	}
-	fields := strings.Fields(string(stat[strings.LastIndexByte(string(stat), ')'):]))
+	_, afterName, _ := strings.CutLast(string(stat), ")")
+	fields := strings.Fields(afterName)
 	var user, system time.Duration
-	_, err = fmt.Sscan(fields[12]+" "+fields[13], &user, &system)
+	_, err = fmt.Sscan(fields[11]+" "+fields[12], &user, &system)
 	require.NoError(t, err)
 	return (user + system) * tick
 }

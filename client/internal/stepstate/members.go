@@ -3,6 +3,8 @@ package stepstate
 import (
 	"bytes"
 	"encoding/json"
+	"encoding/json/jsontext"
+	jsonv2 "encoding/json/v2"
 	"errors"
 	"slices"
 )
@@ -15,11 +17,7 @@ type member struct {
 }
 
 func newMember(name string, value []byte) member {
-	var text bytes.Buffer
-	encoder := json.NewEncoder(&text)
-	encoder.SetEscapeHTML(false)
-	_ = encoder.Encode(name) // a string always has an encoding
-	quoted := bytes.TrimSpace(text.Bytes())
+	quoted, _ := jsonv2.Marshal(name, json.DefaultOptionsV1(), jsontext.EscapeForHTML(false)) // a string always has an encoding
 	whole := slices.Concat(quoted, []byte(":"), value)
 	return member{name: name, value: whole[len(quoted)+1:], text: whole}
 }

@@ -29,6 +29,10 @@ func TestEntriesSurviveTheBody(t *testing.T) {
 	}
 }
 
+func TestTextOfName(t *testing.T) {
+	require.Equal(t, `"<é&>\"\n\u2028":1`, string(newMember("<é&>\"\n\u2028", []byte("1")).text))
+}
+
 // In any body that can be read, Put changes one entry, undo takes that back, and Size is exact.
 func FuzzPut(f *testing.F) {
 	f.Add(`{}`, "a")
