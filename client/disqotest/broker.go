@@ -27,7 +27,8 @@ import (
 	"github.com/disqo/disqo/store/unit"
 )
 
-// Broker is a broker in this process. It has no password, and keeps its jobs in memory only.
+// Broker is a broker in this process. It has the default settings and no password. Its files are in a temporary directory, which
+// Close deletes.
 type Broker struct {
 	Addr string // host:port
 

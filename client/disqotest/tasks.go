@@ -26,7 +26,8 @@ const clockMovesMax = 10_000
 //
 // A task that sleeps counts as delayed, and its sleep ends by that clock.
 //
-// It stops at the first task that fails, and returns its error. Call it again to run the retry. The client of app must be one for b.
+// It stops at the first task that fails, and returns its error. Call it again to run the retry after its back-off.
+// The client of app must be one for b.
 func (b *Broker) RunTasks(ctx context.Context, app *task.App) error {
 	return b.runTasks(ctx, app, time.Time{})
 }

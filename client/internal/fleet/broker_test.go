@@ -36,7 +36,7 @@ func newPort() int {
 }
 
 func startNode(t *testing.T, directives ...string) *node {
-	usual := process.Flags("127.0.0.1", newPort(), t.TempDir(), "--appendonly", "yes")
+	usual := process.Flags("127.0.0.1", newPort(), t.TempDir())
 	n := &node{args: slices.Concat(usual, strings.Fields(*extraDirectives), directives)}
 	n.start(t)
 	return n

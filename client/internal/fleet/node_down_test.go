@@ -24,8 +24,8 @@ func TestAnswersWhileNodeIsDown(t *testing.T) {
 	t.Parallel()
 	for name, directives := range map[string]string{
 		"default":    "",
-		"production": "--profile production",
-		"majority":   "--profile production --cluster-require-majority yes",
+		"node-scope": "--command-scope node",
+		"majority":   "--cluster-require-majority yes",
 	} {
 		for _, end := range []string{"stopped", "killed"} {
 			t.Run(name+"-"+end, func(t *testing.T) {

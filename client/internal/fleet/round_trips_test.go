@@ -15,7 +15,7 @@ func TestRoundTrips(t *testing.T) {
 	t.Parallel()
 	const jobs = 200
 	const besides = jobs / 4 // for connecting, and for what a slow machine makes due, such as discovery
-	newScenario(t, allDrivers, startNode(t, "--profile", "production")).step("count", func(t *testing.T, a *app) {
+	newScenario(t, allDrivers, startNode(t)).step("count", func(t *testing.T, a *app) {
 		p := a.behindProxy()
 		count := func(what string, each int, run func()) {
 			before := p.roundTrips()

@@ -17,7 +17,7 @@ import (
 func TestEachLanguageRunsTheTasksOfAll(t *testing.T) {
 	t.Parallel()
 	drivers := prepareDrivers(t)
-	broker := servertest.Exec(t, "--profile", "production")
+	broker := servertest.Exec(t)
 	for _, worker := range languages {
 		t.Run(worker, func(t *testing.T) {
 			t.Parallel()
@@ -74,7 +74,7 @@ func TestLargestBatchSurvivesKills(t *testing.T) {
 	a := &app{t: t, drivers: prepareDrivers(t), queue: "q"}
 	var nodes []*servertest.Process
 	for range 5 {
-		n := servertest.Exec(t, "--profile", "production", "--cluster-node-timeout", "4000")
+		n := servertest.Exec(t, "--cluster-node-timeout", "4000")
 		nodes = append(nodes, n)
 		a.addrs = append(a.addrs, n.Addr)
 	}

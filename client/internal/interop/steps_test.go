@@ -25,7 +25,7 @@ func TestLanguagesContinueEachOthersSteps(t *testing.T) {
 	for first := range languages {
 		t.Run(languages[first], func(t *testing.T) {
 			t.Parallel()
-			broker := servertest.Exec(t, "--profile", "production")
+			broker := servertest.Exec(t)
 			c := broker.Dial(t)
 			a := &app{t: t, drivers: drivers, addrs: []string{broker.Addr}, queue: "q"}
 			const start = `{"task":"album","later":[12345678901234567890,1.10]`
@@ -106,7 +106,7 @@ type fleet struct {
 func (f *fleet) useNewCluster() (nodes []*servertest.Process) {
 	f.addrs = nil
 	for range 3 {
-		n := servertest.Exec(f.t, "--profile", "production", "--cluster-node-timeout", "4000")
+		n := servertest.Exec(f.t, "--cluster-node-timeout", "4000")
 		nodes = append(nodes, n)
 		f.addrs = append(f.addrs, n.Addr)
 	}

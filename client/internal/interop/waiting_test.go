@@ -29,7 +29,7 @@ func TestThousandWaitingBatches(t *testing.T) {
 		tasks, strings.Join(slices.Repeat([]string{`"{}"`}, tasks), ","))
 	for _, language := range languages {
 		t.Run(language, func(t *testing.T) {
-			broker := servertest.Exec(t, "--profile", "production")
+			broker := servertest.Exec(t)
 			c := broker.Dial(t)
 			a := &app{t: t, drivers: drivers, addrs: []string{broker.Addr}, queue: "q"}
 			worker := a.work(language)

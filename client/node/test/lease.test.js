@@ -160,7 +160,7 @@ describe('leases', { concurrency: 4 }, () => {
   });
 
   test('a job is reported after a restart of the broker', async (t) => {
-    const { client, kill, start, work } = await startBroker(t, '--appendonly', 'yes', '--appendfsync', 'always');
+    const { client, kill, start, work } = await startBroker(t);
     const id = await client.add('q', 'x', { keep: 60 });
     const killed = gate();
     work(async (job) => {
