@@ -3,7 +3,6 @@ package client
 import (
 	"errors"
 	"fmt"
-	"slices"
 	"strings"
 	"unicode/utf8"
 )
@@ -65,20 +64,4 @@ func cutText(text string, size int) string {
 		end--
 	}
 	return text[:end]
-}
-
-// withShortReason returns the options with as much of their reason as every node takes, if err has refused its size; otherwise nil.
-// A node refuses a reason that exceeds its max-job-size.
-func withShortReason(options []any, err error) []any {
-	hasReason := len(options) >= 2 && (options[0] == "REASON" || options[0] == asFailure)
-	if !hasReason || !isRefusal(err) {
-		return nil
-	}
-	reason, _ := options[1].(string)
-	if len(reason) <= firstLineMax || !strings.Contains(err.Error(), fmt.Sprintf(" of %d bytes exceeds ", len(reason))) {
-		return nil
-	}
-	short := slices.Clone(options)
-	short[1] = cutText(reason, firstLineMax)
-	return short
 }

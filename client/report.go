@@ -149,12 +149,10 @@ func (h *handler) simplify(r *report, err error) bool {
 	begins := func(option string) bool { return len(r.options) > 0 && r.options[0] == option }
 	log := h.logFor(r.job).With("error", err)
 	unrevised := len(r.revision.options(r.command)) > 0 && refusesRevision(err)
-	switch short := withShortReason(r.options, err); {
+	switch {
 	case begins("RESULT") && (isRefusal(err) || isFull(err)):
 		h.dropResult(r.job, err)
 		r.options = nil
-	case short != nil:
-		r.options = short
 	case unrevised && r.revision.instead != nil:
 		r.verdict = r.revision.instead(err)
 		r.revision = revision{}

@@ -67,13 +67,12 @@ func TestReason(t *testing.T) {
 	}
 }
 
-// No failure is lost because a node refuses the size of its reason.
-func TestReasonIsRefused(t *testing.T) {
+// A reason is no job, so max-job-size does not limit it.
+func TestReasonBeyondMaxJobSize(t *testing.T) {
 	t.Parallel()
 	long := tracedError{"busy", longTrace}
-	want := "busy\nnearest\n" + strings.Repeat("€", 166)
 	for _, err := range []error{long, client.Bury(long), client.Fail(long)} {
 		small := servertest.Start(t, "--max-job-size", "1kb")
-		require.Equal(t, want, failOnce(t, connect(t, small.Addr), returning(err)))
+		require.Greater(t, len(failOnce(t, connect(t, small.Addr), returning(err))), 1024)
 	}
 }

@@ -4,7 +4,7 @@ import { labelOf, Log } from './log';
 import type { Nodes } from './nodes';
 import { classify, hasCode } from './problems';
 import type { Reply, Word } from './resp';
-import { cut, FIRST_LINE_MAX, summaryOf } from './text';
+import { summaryOf } from './text';
 import { ANSWER_MS, FIRST_PAUSE_MS, now, pause, within } from './time';
 
 const HANDLER_WAIT_MS = 2000; // for which a report that must be repeated holds up its handler
@@ -125,12 +125,9 @@ export class Reporter {
       return false;
     }
     const refusal = summaryOf(error);
-    const reasonSize = Buffer.byteLength(report.reason ?? '');
     if (report.result !== undefined) {
       this.log.error(`${labelOf(job)} is acknowledged without its result: ${refusal}`);
       report.result = undefined;
-    } else if (reasonSize > FIRST_LINE_MAX && refusal.includes(` of ${reasonSize} bytes exceeds `)) { // max-job-size is small
-      report.reason = cut(report.reason as string, FIRST_LINE_MAX);
     } else if (report.place === 'GROUP' && refusal.includes('leave out GROUP')) {
       this.log.error(`${labelOf(job)} is postponed without its group: ${refusal}`);
       report.place = undefined;
