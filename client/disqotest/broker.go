@@ -68,7 +68,8 @@ func New() (*Broker, error) {
 }
 
 func (b *Broker) start() error {
-	set, err := config.Load([]string{"--bind", "127.0.0.1", "--port", "any", "--dir", b.dir})
+	// Close deletes the files, so a sync would only slow the test down.
+	set, err := config.Load([]string{"--bind", "127.0.0.1", "--port", "any", "--dir", b.dir, "--appendfsync", "no"})
 	if err != nil {
 		return err
 	}

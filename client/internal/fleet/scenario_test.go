@@ -121,9 +121,9 @@ func (a *app) do(words ...string) any {
 	return servertest.Decode(a.t, a.observer.Do(words...))
 }
 
-// jobs returns the IDs of the application's jobs that pass these filters of JSCAN.
+// jobs returns the IDs of the application's jobs at the observed node that pass these filters of JSCAN.
 func (a *app) jobs(filters ...string) (ids []string) {
-	reply := a.do(append([]string{"JSCAN", "BUSYLOOP", "QUEUE", a.name}, filters...)...)
+	reply := a.do(append([]string{"JSCAN", "BUSYLOOP", "QUEUE", a.name, "LOCAL"}, filters...)...)
 	require.IsType(a.t, []any{}, reply, "%v", reply)
 	for _, id := range reply.([]any)[1].([]any) {
 		ids = append(ids, id.(string))
@@ -131,9 +131,9 @@ func (a *app) jobs(filters ...string) (ids []string) {
 	return ids
 }
 
-// field returns a field of SHOW, or nil if the job is gone.
+// field returns a field of SHOW at the observed node, or nil if the job is gone.
 func (a *app) field(id, name string) any {
-	fields, _ := a.do("SHOW", id, "FULL").([]any)
+	fields, _ := a.do("SHOW", id, "FULL", "LOCAL").([]any)
 	for pair := range slices.Chunk(fields, 2) {
 		if pair[0] == name {
 			return pair[1]

@@ -2,7 +2,7 @@ package jobtests
 
 import (
 	"context"
-	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -20,7 +20,7 @@ func TestWait(t *testing.T) {
 	nodes := servertest.Cluster(t, 3)
 	c := connect(t, nodes[0].Addr)
 	other := nodes[2].Dial(t)
-	all := []*servertest.Client{nodes[0].Dial(t), nodes[1].Dial(t), other}
+	first := nodes[0].Dial(t)
 	for command, want := range map[string]string{"ACKJOB": client.Done, "BURY": client.Dead} {
 		servertest.Until(t, command+" is "+want, testTimeout, func() bool {
 			id := other.Job("q", "b")
@@ -33,7 +33,7 @@ func TestWait(t *testing.T) {
 				ends <- outcome
 			}()
 			servertest.Until(t, "it waits", servertest.Timeout, func() bool {
-				return slices.ContainsFunc(all, func(n *servertest.Client) bool { return n.Info("clients", "blocked_clients") == "1" })
+				return strings.Contains(first.Do("CLIENT", "LIST"), "cmd=waitjob")
 			})
 			require.Equal(t, ":1\r\n", other.Do(command, id))
 			outcome := <-ends

@@ -32,7 +32,7 @@ func nacks(t *testing.T, addr string) (*client.Client, <-chan string) {
 	}), sent
 }
 
-// However a handler fails, the job waits longer each time, and the worker goes on.
+// However a handler fails, a job that has no back-off waits longer each time, and the worker goes on.
 func TestFailureWaits(t *testing.T) {
 	t.Parallel()
 	for name, handle := range map[string]client.Handler{
@@ -45,6 +45,8 @@ func TestFailureWaits(t *testing.T) {
 			b := disqotest.Start(t)
 			c, sent := nacks(t, b.Addr)
 			c.Log = slog.New(slog.DiscardHandler)
+			_, err := c.Do(t.Context(), "CONFIG", "SET", "default-backoff", "no")
+			require.NoError(t, err)
 			add(t, c, "q")
 			jobs := ended(t, c, handle)
 			for try, seconds := range strings.Fields("0 1 2 4 8 16 32 64 128 256 300 300") {

@@ -168,7 +168,7 @@ func TestFailureReachesTheNodeThatHasTheJob(t *testing.T) {
 	servertest.Until(t, "one node has no copy", testTimeout, func() bool { // a slow node causes a third copy
 		queue += "q"
 		id := nodes[0].Dial(t).Job(queue, "x", "REPLICATE", "2")
-		knows := func(i int) bool { return strings.Contains(nodes[i].Dial(t).Do("SHOW", id), id) }
+		knows := func(i int) bool { return strings.Contains(nodes[i].Dial(t).Do("SHOW", id, "LOCAL"), id) }
 		if knows(1) {
 			nodes[1], nodes[2] = nodes[2], nodes[1]
 		}

@@ -1,4 +1,3 @@
-// Needs a broker of the latest version.
 'use strict';
 
 const assert = require('node:assert/strict');

@@ -25,10 +25,11 @@ async function start(t) {
   };
 }
 
-test('the delay of failures grows, unless the job has its own back-off', async (t) => {
+test('the delay of failures grows, unless the job has a back-off from the broker or its own', async (t) => {
   const { client, proxy, work } = await start(t);
   work(() => Promise.reject('bad'));
-  for (const [backoff, expected] of [[undefined, [0, 1, 2, 4]], [[100, 200], [0, 0, 0, 0]]]) {
+  for (const [ofBroker, backoff, expected] of [['1 300', undefined, [0, 0, 0, 0]], ['no', undefined, [0, 1, 2, 4]], ['no', [100, 200], [0, 0, 0, 0]]]) {
+    await client.execute('CONFIG', 'SET', 'default-backoff', ofBroker);
     const id = await client.add('q', 'x', { backoff, maxTries: 4 });
     await until('the job is dead', async () => {
       const { state } = await client.show(id);

@@ -1,4 +1,4 @@
-// Steps that wait for a batch, with a broker of the latest version. Each test waits for some seconds, so they run together.
+// Steps that wait for a batch. Each test waits for some seconds, so they run together.
 'use strict';
 
 const assert = require('node:assert/strict');

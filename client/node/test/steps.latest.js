@@ -1,4 +1,4 @@
-// Steps, sleeps and cursors with a broker of the latest version.
+// Steps, sleeps and cursors.
 'use strict';
 
 const assert = require('node:assert/strict');

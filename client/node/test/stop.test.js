@@ -83,7 +83,9 @@ for (const stuckBefore of [true, false]) {
       await log.gets(/is stuck/);
     }
     await worker.stop();
-    assert.deepEqual([await stateAndTries(), proxy.lines(/^NACK /).length], [['queued', 1], 1]);
+    const [state, tries] = await stateAndTries();
+    assert.match(state, /^(delayed|queued)$/); // its back-off may be over
+    assert.deepEqual([tries, proxy.lines(/^NACK /).length], [1, 1]);
     assert.equal(log.matching(/waits up to/).length, stuckBefore ? 0 : 1);
   });
 }
