@@ -25,7 +25,7 @@ func BenchmarkDrain(b *testing.B) {
 			b.Run(fmt.Sprintf("%s/%d", name, rows), func(b *testing.B) {
 				inserts := insertRate(s.newDatabase(b))
 				d := s.newDatabase(b)
-				broker := servertest.Exec(b, "--profile", "production")
+				broker := servertest.Exec(b)
 				c := broker.Dial(b)
 				d.fill("q", rows)
 				began := time.Now()
@@ -55,7 +55,7 @@ func BenchmarkFullGroup(b *testing.B) {
 		for _, rows := range []int{10_000, 1_000_000} {
 			b.Run(fmt.Sprintf("%s/%d", name, rows), func(b *testing.B) {
 				d := s.newDatabase(b)
-				broker := servertest.Exec(b, "--profile", "production")
+				broker := servertest.Exec(b)
 				c := broker.Dial(b)
 				c.Do("QSET", exports, "GROUPMAXJOBS", "10")
 				d.fillGroup("ann", rows)

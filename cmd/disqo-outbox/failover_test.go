@@ -113,7 +113,7 @@ func TestFailover(t *testing.T) {
 // The standby misses the last deletions, whose jobs are done by the time it takes over.
 func testFailover(t *testing.T, start func(testing.TB) *server, way string) {
 	primary, standby := replicated(t, start)
-	broker := servertest.Exec(t, "--profile", "production")
+	broker := servertest.Exec(t)
 	c := broker.Dial(t)
 	front := forward(t, primary.addr())
 	address := map[string]string{

@@ -58,7 +58,7 @@ func testFaults(t *testing.T, program string, d *database) {
 	var nodes []*servertest.Process
 	var addrs []string
 	for range 3 {
-		n := servertest.Exec(t, "--profile", "production", "--cluster-node-timeout", "4000")
+		n := servertest.Exec(t, "--cluster-node-timeout", "4000")
 		nodes = append(nodes, n)
 		addrs = append(addrs, n.Addr)
 	}

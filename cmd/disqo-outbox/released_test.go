@@ -13,7 +13,7 @@ import (
 )
 
 // releases are the commits whose --schema has printed the files in testdata.
-var releases = []string{"12fd3036"}
+var releases = []string{"12fd3036", "bbf1e88d"}
 
 // Users keep the tables that they have created with a release. Today's relay and packages work with those, without a migration.
 func testReleasedTables(t *testing.T, s *server) {
@@ -30,7 +30,7 @@ func testReleasedTables(t *testing.T, s *server) {
 			t.Run(name+" with the tables of "+release, func(t *testing.T) {
 				d := s.emptyDatabase(t)
 				d.do(string(schema))
-				broker := servertest.Exec(t, "--profile", "production")
+				broker := servertest.Exec(t)
 				test(t, &outbox{d, broker, broker.Dial(t)})
 			})
 		}

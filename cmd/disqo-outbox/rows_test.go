@@ -36,7 +36,7 @@ func TestOutbox(t *testing.T) {
 			"busy group behind a full group": testBusyGroupBehindFullGroup, "slow row": testSlowRow, "silence within a large row": testSilenceWithinRow,
 		} {
 			t.Run(name, func(t *testing.T) {
-				broker := servertest.Exec(t, "--profile", "production")
+				broker := servertest.Exec(t)
 				test(t, &outbox{s.newDatabase(t), broker, broker.Dial(t)})
 			})
 		}

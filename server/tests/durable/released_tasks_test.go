@@ -15,7 +15,7 @@ import (
 )
 
 // A broker opens a log with what 0.6 added: a replaced job, shared stack traces and a batch. The broker that wrote it was killed.
-// Its export has the same state. TestStoredBatch in package released runs the batch.
+// Its export has the same state. TestProgramWithBatch in package released runs the batch.
 func TestReleasedTasks(t *testing.T) {
 	t.Parallel()
 	for _, release := range releases[5:] {
@@ -47,4 +47,28 @@ func checkTasks(t *testing.T, broker addresses, replacement string) {
 		require.Contains(t, c.Do("SHOW", id, "FULL"), fmt.Sprintf("no such user\n%04000d\r\n", 7))
 	}
 	require.Contains(t, get(c, "images"), `{"task":"disqo.batch","args":{"total":2,`)
+}
+
+// A broker opens a log with what 0.7 added: tasks with saved steps. One sleeps, and one is dead. Its export has the same state.
+// TestProgramWithSteps in package released continues them.
+func TestReleasedSteps(t *testing.T) {
+	t.Parallel()
+	for _, release := range releases[6:] {
+		eachArchive(t, []string{release}, "steps", func(t *testing.T, data string, open opener) {
+			dir := filepath.Join(data, "steps")
+			noted, err := os.ReadFile(filepath.Join(dir, "ids"))
+			require.NoError(t, err)
+			ids := strings.Fields(string(noted))
+			imported := open(t, t.TempDir())
+			importExport(t, filepath.Join("testdata", release, "steps.jsonl"), imported)
+			for _, broker := range []addresses{open(t, dir), imported} {
+				c := servertest.Dial(t, broker.resp)
+				require.Equal(t, ids[:1], scanJobs(t, c, "STATE", "delayed"))
+				require.Equal(t, ids[1:], scanJobs(t, c, "STATE", "dead"))
+				for i, id := range ids {
+					require.Contains(t, show(t, c, id, "body"), fmt.Sprintf(`"steps":{"charge":{"value":"ch_%d"},"cool-off":{"until":`, i+1))
+				}
+			}
+		})
+	}
 }

@@ -51,7 +51,7 @@ func unpack(t *testing.T, archive string) string {
 }
 
 // releases are the commits that wrote the archives in testdata.
-var releases = []string{"1a4eecd", "1de8fb5", "6fb5e40", "4ec6773", "33ec685", "12fd3036"}
+var releases = []string{"1a4eecd", "1de8fb5", "6fb5e40", "4ec6773", "33ec685", "12fd3036", "bbf1e88d"}
 
 // addresses are where a broker serves RESP and the protocol of beanstalkd.
 type addresses struct{ resp, tubes string }
