@@ -35,16 +35,16 @@ func taskWorker(t *testing.T, root, language string) []string {
 // turnTasks is how many tasks each turn adds. Half of them end in that turn, of which one is dead.
 const turnTasks = 10
 
-// The workers of 0.6 and today's each read what the other has saved, while tasks are still to be added and to be counted.
-func TestBatchWhileWorkersTakeTurnsWithThoseOf06(t *testing.T) {
+// The workers of the release and today's each read what the other has saved, while tasks are still to be added and to be counted.
+func TestBatchWhileWorkersTakeTurnsWithReleasedOnes(t *testing.T) {
 	t.Parallel()
-	old := sources(t, "12fd3036")
+	old := releasedSources(t)
 	for _, language := range []string{"go", "python", "node"} {
 		t.Run(language, func(t *testing.T) {
 			t.Parallel()
 			workers := [][]string{taskWorker(t, old, language), taskWorker(t, checkout, language)}
 			for _, turns := range []int{3, 4} { // so that each of them finishes once
-				p := servertest.Exec(t, "--profile", "production")
+				p := servertest.Exec(t)
 				b := newBatchInTurns(p.Dial(t), turns)
 				for turn := range turns {
 					stop := startWorker(t, append(slices.Clone(workers[turn%2]), p.Addr, "final", "work"))

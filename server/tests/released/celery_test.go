@@ -13,21 +13,19 @@ import (
 // Celery's chains, retries and failures work whether the workers or the nodes are upgraded first.
 func TestCeleryDuringAnUpgrade(t *testing.T) {
 	t.Parallel()
-	const release = "6fb5e40"
 	const transcript = `plain: first 0, first 1, fails 0, fails 1, fails 2
 ordered: first 0, first 1, fails 0, fails 1, fails 2
 full: fails 0, fails 1, fails 2
 `
-	old := releasedBinary(t, release)
+	old := releasedBinary(t)
 	current := servertest.Binary(t)
 	for _, tc := range []struct {
 		name, packages string
 		brokers        []string
 	}{
-		{"old package", sources(t, release), []string{current}},
+		{"old package", releasedSources(t), []string{current}},
 		{"old broker", checkout, []string{old}},
-		{"latest package", sources(t, latest), []string{current}},
-		{"mixed cluster", checkout, []string{current, releasedBinary(t, latest)}},
+		{"mixed cluster", checkout, []string{current, old}},
 	} {
 		t.Run(tc.name, func(t *testing.T) {
 			t.Parallel()
@@ -35,7 +33,7 @@ full: fails 0, fails 1, fails 2
 			c := n.dial(t)
 			require.Equal(t, "+OK\r\n", c.Do("QSET", "ordered", "ORDERED"))
 			require.Equal(t, "+OK\r\n", c.Do("QSET", "full", "MAXJOBS", "1"))
-			require.Equal(t, transcript, interpret(t, "/usr/bin/python3", tc.packages, "testdata/programs/celery_program.py", n.Addr))
+			require.Equal(t, transcript, interpret(t, "/usr/bin/python3", tc.packages, "testdata/frameworks/celery_app.py", n.Addr))
 		})
 	}
 }

@@ -3,6 +3,7 @@
 package released
 
 import (
+	"context"
 	"fmt"
 	"slices"
 	"strconv"
@@ -21,10 +22,11 @@ const upgradeWithin = 60 * time.Second
 // noJobs is the reply of JSCAN if there are no jobs.
 const noJobs = "*2\r\n$1\r\n0\r\n*0\r\n"
 
-// The directives of nodes with and without an append-only file.
+// Directives of nodes. The release needs the profile to work as this version does by default.
 var (
-	withLog    = []string{"--appendonly", "yes", "--appendfsync", "always"}
+	withLog    = []string{"--appendonly", "yes", "--appendfsync", "always", "--aof-segment-size", "2mb"}
 	withoutLog = []string{"--appendonly", "no"}
+	production = []string{"--profile", "production"}
 
 	withLogAndTubes = slices.Concat(withLog, withTubes)
 )
@@ -39,8 +41,12 @@ type node struct {
 
 func startNode(t *testing.T, program string, directives []string) *node {
 	t.Helper()
-	n := &node{dir: t.TempDir()}
-	n.args = append(process.Flags("127.0.0.1", process.FreePort(), n.dir, "--http-port", "0"), directives...)
+	return startNodeIn(t, t.TempDir(), program, directives)
+}
+
+func startNodeIn(t *testing.T, dir, program string, directives []string) *node {
+	t.Helper()
+	n := &node{dir: dir, args: process.Flags("127.0.0.1", process.FreePort(), dir, directives...)}
 	if i := slices.Index(n.args, "--beanstalk-port"); i >= 0 {
 		n.args[i+1] = strconv.Itoa(process.FreePort())
 	}
@@ -51,7 +57,7 @@ func startNode(t *testing.T, program string, directives []string) *node {
 // start starts the node and waits until it has loaded its log.
 func (n *node) start(t *testing.T, program string) {
 	t.Helper()
-	p, err := process.Start(t.Context(), process.Program{Path: program, Dir: n.dir, Args: n.args})
+	p, err := process.Start(t.Context(), process.Program{Path: program, Dir: n.dir, Args: n.args, Serves: hasLoaded})
 	require.NoError(t, err)
 	t.Cleanup(func() {
 		p.Kill()
@@ -61,6 +67,12 @@ func (n *node) start(t *testing.T, program string) {
 	})
 	n.Process = p
 	n.program = program
+}
+
+// hasLoaded returns nil when a node serves clients, even if its peers are down.
+func hasLoaded(ctx context.Context, addr string) error {
+	_, err := process.Ask(ctx, addr, "QLEN", "any", "LOCAL")
+	return err
 }
 
 // restart stops the node in good order and starts it with another program.
@@ -75,8 +87,14 @@ func (n *node) dial(t *testing.T) *servertest.Client { return servertest.Dial(t,
 // cluster is a list of nodes that know each other.
 type cluster []*node
 
-// startCluster starts a node for each program, and joins them.
-func startCluster(t *testing.T, directives []string, programs ...string) (c cluster) {
+// startCluster starts a node with the production profile for each program, and joins them.
+func startCluster(t *testing.T, directives []string, programs ...string) cluster {
+	t.Helper()
+	return joinNodes(t, slices.Concat(production, directives), programs...)
+}
+
+// joinNodes is startCluster without the profile.
+func joinNodes(t *testing.T, directives []string, programs ...string) (c cluster) {
 	t.Helper()
 	for _, program := range programs {
 		c = append(c, startNode(t, program, directives))
@@ -148,7 +166,7 @@ func awaitEmpty(t *testing.T, nodes []*servertest.Client, queues ...string) {
 	t.Helper()
 	for _, c := range nodes {
 		for _, queue := range queues {
-			awaitReply(t, c, noJobs, "JSCAN", "BUSYLOOP", "QUEUE", queue, "REPLY", "all")
+			awaitReply(t, c, noJobs, "JSCAN", "BUSYLOOP", "QUEUE", queue, "REPLY", "all", "LOCAL")
 		}
 	}
 }

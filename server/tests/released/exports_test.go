@@ -17,11 +17,9 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-const (
-	module = "github.com/disqo/disqo/"
-)
+const module = "github.com/disqo/disqo/"
 
-// The Go packages still export all that they did in each release, with the same signatures.
+// The Go packages still have what the manual of the release names, with the same signatures.
 func TestExports(t *testing.T) {
 	t.Parallel()
 	goExports(t, "client", "client/disqotest", "client/task").hold(t, "go")

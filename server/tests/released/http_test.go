@@ -51,6 +51,7 @@ POST /v1/jobs:ack {"ack":["ID"]}
 POST /v1/queues/mail:purge
 POST /v1/queues/mail/jobs:get
 POST /v1/queues/mail/jobs?nosuch=1 hello
+GET /v1/queues?nosuch=1
 GET /v1/queues/nosuch
 GET /v1/nodes
 GET /v1/clients
@@ -198,7 +199,7 @@ func events(t *testing.T, base string) map[string]any {
 
 // full records whether /readyz still succeeds when the memory is full.
 func full(t *testing.T, _ *servertest.Process, seen *facts) {
-	p := servertest.Exec(t, "--appendonly", "no", "--http-port", "0", "--maxmemory", "1mb")
+	p := servertest.Exec(t, "--appendonly", "no", "--http-port", "any", "--maxmemory", "1mb")
 	c := p.Dial(t)
 	body := strings.Repeat("x", 100_000)
 	for i := 0; strings.HasPrefix(c.Do("ADDJOB", "mail", body, "0"), "+"); i++ {

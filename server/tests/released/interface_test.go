@@ -8,13 +8,13 @@ import (
 	"github.com/disqo/disqo/server/tests/servertest"
 )
 
-// The broker and its tools still have the interface of each release.
+// The broker and its tools, without a profile, still have the interface of the release.
 func TestInterface(t *testing.T) {
 	t.Parallel()
 	seen := newFacts()
-	p := servertest.Exec(t, "--appendonly", "yes", "--http-port", "0")
+	p := servertest.Exec(t, "--http-port", "any")
 	for _, probe := range []func(*testing.T, *servertest.Process, *facts){
-		commands, replies, features, settings, production, replacing, sentinel, tubes, channels, outcomes, blocking, sections,
+		commands, scripts, subcommands, imports, sentinel, tubes, channels, outcomes, blocking, sections,
 		directives, programs, routes, full, metrics,
 	} {
 		probe(t, p, seen)

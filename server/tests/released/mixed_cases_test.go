@@ -47,7 +47,7 @@ const (
 func jobFields(t *testing.T, c *servertest.Client, id string) map[any]any {
 	t.Helper()
 	fields := map[any]any{}
-	list, _ := servertest.Decode(t, c.Do("SHOW", id, "FULL")).([]any)
+	list, _ := servertest.Decode(t, c.Do("SHOW", id, "FULL", "LOCAL")).([]any)
 	for pair := range slices.Chunk(list, 2) {
 		fields[pair[0]] = pair[1]
 	}
@@ -73,7 +73,7 @@ func fetch(t *testing.T, c *servertest.Client, queue string) (id string, token i
 func mixedPauses(t *testing.T, nodes []*servertest.Client) mixedSteps {
 	nodes[2].Do("PAUSE", "pause none", "all", "bcast")
 	for _, c := range nodes {
-		awaitReply(t, c, "+all\r\n", "PAUSE", "pause none", "state")
+		awaitReply(t, c, "+all\r\n", "PAUSE", "pause none", "state", "LOCAL")
 	}
 	pauses := []string{"in", "out", "all", "none"}
 	return mixedSteps{
@@ -85,14 +85,14 @@ func mixedPauses(t *testing.T, nodes []*servertest.Client) mixedSteps {
 		},
 		check: func(t *testing.T, _, other *servertest.Client) {
 			for _, pause := range pauses {
-				awaitReply(t, other, "+"+pause+"\r\n", "PAUSE", "pause "+pause, "state")
+				awaitReply(t, other, "+"+pause+"\r\n", "PAUSE", "pause "+pause, "state", "LOCAL")
 			}
 			require.Contains(t, other.Do("ADDJOB", "pause in", "refused", "0"), "-PAUSED")
 		},
 		finish: func(t *testing.T, nodes []*servertest.Client) {
-			awaitReply(t, nodes[0], "+none\r\n", "PAUSE", "pause none", "state") // the old pause has not come back
+			awaitReply(t, nodes[0], "+none\r\n", "PAUSE", "pause none", "state", "LOCAL") // the old pause has not come back
 			nodes[2].Do("PAUSE", "pause all", "none", "bcast")
-			awaitReply(t, nodes[0], "+none\r\n", "PAUSE", "pause all", "state")
+			awaitReply(t, nodes[0], "+none\r\n", "PAUSE", "pause all", "state", "LOCAL")
 		},
 	}
 }
@@ -190,7 +190,7 @@ func mixedDeadJobs(t *testing.T, nodes []*servertest.Client) mixedSteps {
 			awaitField(t, other, buried, "reason", "it is broken")
 			awaitField(t, other, failed, "state", "dead")
 			awaitField(t, other, kicked, "generation", int64(2))
-			require.Equal(t, zero, other.Do("QLEN", "buried"))
+			require.Equal(t, zero, other.Do("QLEN", "buried", "LOCAL"))
 		},
 		finish: func(t *testing.T, nodes []*servertest.Client) {
 			require.Equal(t, one, nodes[2].Do("KICK", "buried"))
@@ -247,7 +247,7 @@ func mixedMoves(t *testing.T, nodes []*servertest.Client) mixedSteps {
 // scan returns the ids of all jobs of a queue at a node, copies included.
 func scan(t *testing.T, c *servertest.Client, queue string) []any {
 	t.Helper()
-	return servertest.Decode(t, c.Do("JSCAN", "BUSYLOOP", "QUEUE", queue)).([]any)[1].([]any)
+	return servertest.Decode(t, c.Do("JSCAN", "BUSYLOOP", "QUEUE", queue, "LOCAL")).([]any)[1].([]any)
 }
 
 func mixedTokens(t *testing.T, nodes []*servertest.Client) mixedSteps {
@@ -257,7 +257,7 @@ func mixedTokens(t *testing.T, nodes []*servertest.Client) mixedSteps {
 	current := ""
 	return mixedSteps{
 		act: func(t *testing.T, origin *servertest.Client) {
-			require.Equal(t, one, origin.Do("NACK", outdated))
+			require.Equal(t, one, origin.Do("NACK", outdated, "DELAY", "0"))
 			_, next := fetch(t, origin, "fenced")
 			require.Greater(t, next, token)
 			current = fmt.Sprint(id, ":", next)
@@ -340,7 +340,7 @@ func mixedRetries(*testing.T, []*servertest.Client) mixedSteps {
 		id := origin.Job("retried", "waits", "REPLICATE", "3", "RETRY", "1")
 		awaitSeconds(t, other, 2)
 		servertest.Until(t, "the job is in one queue", upgradeWithin, func() bool {
-			return origin.Do("QLEN", "retried") == zero || other.Do("QLEN", "retried") == zero
+			return origin.Do("QLEN", "retried", "LOCAL") == zero || other.Do("QLEN", "retried", "LOCAL") == zero
 		})
 		require.Equal(t, one, origin.Do("ACKJOB", id))
 	}}
@@ -361,4 +361,24 @@ func mixedTotals(_ *testing.T, nodes []*servertest.Client) mixedSteps {
 	return mixedSteps{check: func(t *testing.T, _, other *servertest.Client) {
 		awaitReply(t, other, ":3\r\n", "QLEN", "counted", "CLUSTER")
 	}}
+}
+
+func mixedSortedSets(t *testing.T, nodes []*servertest.Client) mixedSteps {
+	require.Equal(t, ":3\r\n", nodes[2].Do("ZADD", "ranked", "1", "raised", "2", "removed", "0", "popped"))
+	return mixedSteps{
+		act: func(t *testing.T, origin *servertest.Client) {
+			require.Equal(t, one, origin.Do("ZADD", "ranked", "2.5", "added"))
+			require.Equal(t, "11", servertest.Decode(t, origin.Do("ZINCRBY", "ranked", "10", "raised")))
+			require.Equal(t, one, origin.Do("ZREM", "ranked", "removed"))
+			require.Contains(t, origin.Do("ZPOPMIN", "ranked"), "popped")
+		},
+		check: func(t *testing.T, _, other *servertest.Client) {
+			awaitReply(t, other, string(servertest.Command("added", "2.5", "raised", "11")), "ZRANGE", "ranked", "0", "-1", "WITHSCORES")
+		},
+		finish: func(t *testing.T, nodes []*servertest.Client) {
+			require.Contains(t, nodes[2].Do("BZPOPMAX", "ranked", "20"), "raised")
+			require.Contains(t, nodes[0].Do("BZPOPMIN", "ranked", "20"), "added")
+			awaitEmpty(t, nodes, "ranked")
+		},
+	}
 }

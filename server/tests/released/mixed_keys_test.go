@@ -15,7 +15,7 @@ import (
 // key stay.
 func TestMixedClusterKeepsBothJobsOfAKey(t *testing.T) {
 	t.Parallel()
-	inBothDirections(t, latest, func(t *testing.T, origin, other string) { rivals(t, []string{origin, other, origin}) })
+	inBothDirections(t, func(t *testing.T, origin, other string) { rivals(t, []string{origin, other, origin}) })
 }
 
 // rivals adds each key at the first node, and at the second one with a copy at the third.
@@ -58,7 +58,7 @@ func rivals(t *testing.T, programs []string) {
 // The claim and the copies of a job with a key have tagged fields.
 func TestMixedClusterSendsNoUnknownMessages(t *testing.T) {
 	t.Parallel()
-	inBothDirections(t, oldestPeer, func(t *testing.T, origin, other string) {
+	inBothDirections(t, func(t *testing.T, origin, other string) {
 		nodes := startCluster(t, withLog, origin, other, other).dial(t)
 		id := nodes[0].Job("q", "body", "UNIQUE", "key", "REPLICATE", "3")
 		for _, c := range nodes {

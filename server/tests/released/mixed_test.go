@@ -3,7 +3,6 @@
 package released
 
 import (
-	"slices"
 	"testing"
 
 	"github.com/disqo/disqo/server/tests/servertest"
@@ -24,19 +23,9 @@ type mixedSteps struct {
 	finish func(t *testing.T, nodes []*servertest.Client)       // the last node has not the version of the first
 }
 
-// withEachPeer runs a test for each release whose nodes work with this version.
-func withEachPeer(t *testing.T, test func(t *testing.T, release string)) {
-	for _, release := range releases[slices.Index(releases, oldestPeer):] {
-		t.Run(release, func(t *testing.T) {
-			t.Parallel()
-			test(t, release)
-		})
-	}
-}
-
-// inBothDirections runs a test twice: once with a release in the role of the origin, and once with this version.
-func inBothDirections(t *testing.T, release string, test func(t *testing.T, origin, other string)) {
-	old := releasedBinary(t, release)
+// inBothDirections runs a test twice: once with the release in the role of the origin, and once with this version.
+func inBothDirections(t *testing.T, test func(t *testing.T, origin, other string)) {
+	old := releasedBinary(t)
 	today := servertest.Binary(t)
 	t.Run("from the release", func(t *testing.T) { t.Parallel(); test(t, old, today) })
 	t.Run("from today", func(t *testing.T) { t.Parallel(); test(t, today, old) })
@@ -45,7 +34,7 @@ func inBothDirections(t *testing.T, release string, test func(t *testing.T, orig
 // What a client does at one node counts at the nodes of the other version.
 func TestMixedCluster(t *testing.T) {
 	t.Parallel()
-	withEachPeer(t, func(t *testing.T, release string) { inBothDirections(t, release, checkMixedCases) })
+	inBothDirections(t, checkMixedCases)
 }
 
 func checkMixedCases(t *testing.T, origin, other string) {
@@ -60,7 +49,7 @@ func checkMixedCases(t *testing.T, origin, other string) {
 // A node that was down meanwhile catches up from nodes of the other version.
 func TestMixedClusterCatchesUp(t *testing.T) {
 	t.Parallel()
-	inBothDirections(t, latest, func(t *testing.T, origin, other string) {
+	inBothDirections(t, func(t *testing.T, origin, other string) {
 		nodes := startCluster(t, withLogAndTubes, origin, origin, other)
 		r := beginCases(t, nodes, mixedCases)
 		nodes[2].Kill()
@@ -82,7 +71,7 @@ func TestMixedClusterRelays(t *testing.T) {
 			relayed = append(relayed, c)
 		}
 	}
-	inBothDirections(t, latest, func(t *testing.T, origin, other string) {
+	inBothDirections(t, func(t *testing.T, origin, other string) {
 		nodes := startCluster(t, withLogAndTubes, origin, other, other)
 		r := beginCases(t, nodes, relayed)
 		nodes[2].Kill()

@@ -7,7 +7,6 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
-	"slices"
 	"strings"
 	"sync"
 	"testing"
@@ -26,7 +25,7 @@ var languages = []struct{ name, interpreter, extension string }{
 	{"node", "node", ".js"},
 }
 
-// The packages of the other languages still export all that they did in each release, with the same signatures. An
+// The packages of the other languages still have what the manual of the release names, with the same signatures. An
 // optional parameter may be added at the end.
 func TestExportsOfOtherLanguages(t *testing.T) {
 	t.Parallel()
@@ -43,138 +42,76 @@ func TestExportsOfOtherLanguages(t *testing.T) {
 	}
 }
 
-// releasedProgram is a program that users of a release could write. It prints the same in each language.
-type releasedProgram struct {
-	since      string // the release
-	dir        string
-	lacking    []string // the languages in which that release could not do this
-	prepare    []string // a command for the broker
-	transcript string
-	check      func(*testing.T, *servertest.Client)
+const (
+	thisPackage = "./server/tests/released/"
+	programsDir = "testdata/programs/"
+)
+
+// runnable runs a program, and returns its output.
+type runnable func(args ...string) string
+
+// withEachPackage runs a subtest for each language of a program in programsDir: with the package of the release, and with today's.
+// A program uses only what the manual of the release names, and prints the same in each language.
+func withEachPackage(t *testing.T, name string, test func(*testing.T, runnable)) {
+	dir := programsDir + name
+	for version, root := range map[string]string{"released": releasedSources(t), "today's": checkout} {
+		t.Run(version+" go", func(t *testing.T) {
+			t.Parallel()
+			program := filepath.Join(t.TempDir(), "program")
+			servertest.Build(t, root, program, thisPackage+dir+"/go")
+			test(t, func(args ...string) string { return output(t, nil, program, args...) })
+		})
+		for _, l := range languages {
+			script := dir + "/program" + l.extension
+			if _, err := os.Stat(script); err != nil {
+				continue // Ruby and PHP have no tasks
+			}
+			t.Run(version+" "+l.name, func(t *testing.T) {
+				t.Parallel()
+				test(t, func(args ...string) string { return interpret(t, l.interpreter, root, script, args...) })
+			})
+		}
+	}
 }
 
-var releasedPrograms = []releasedProgram{
-	{ // adds jobs, and its worker ends them in every way
-		since: "1de8fb5", dir: "testdata/programs", lacking: []string{"node"}, prepare: []string{"PAUSE", "paused", "in"},
-		transcript: `one job for a key: true
+// jobsTranscript has its deliveries in any order, because a failed job waits for its back-off.
+const jobsTranscript = `one job for a key: true
 refused: paused
+found the new job: true
+cancelled by key: true
 ok after 0 failures
 fails after 0 failures
 fails after 1 failures
 postponed after 0 failures
 postponed after 0 failures
 buried after 0 failures
-last after 0 failures
-`,
-		check: func(t *testing.T, c *servertest.Client) {
-			require.Equal(t, "4", c.Info("stats", "total_jobs_acked"))
-			require.Contains(t, c.Do("JSCAN", "BUSYLOOP", "STATE", "dead", "REPLY", "all"), "buried")
-			require.Contains(t, c.Do("SCHEDULES"), "yearly")
-		},
-	},
-	{ // postpones an ordered group, and reads the outcomes of its jobs
-		since: "6fb5e40", dir: "testdata/programs/results", lacking: []string{"node"}, prepare: []string{"QSET", "accounts", "ORDERED"},
-		transcript: `open for ann
-open for ann
-charge for ann
-done: account 7
-dead: no money
-`,
-		check: func(t *testing.T, c *servertest.Client) {
-			require.Contains(t, c.Do("JSCAN", "BUSYLOOP", "STATE", "finished", "REPLY", "full"), "account 7")
-		},
-	},
-	{ // exceeds a quota, gives a job another body, and lets it fail for good
-		since: "4ec6773", dir: "testdata/programs/retries", lacking: []string{"node"}, prepare: []string{"QSET", "steps", "MAXJOBS", "1"},
-		transcript: `first after 0 kicks
-follow-up after 0 kicks
-changed after 0 kicks
-dead
-`,
-		check: func(t *testing.T, c *servertest.Client) {
-			require.Contains(t, c.Do("JSCAN", "BUSYLOOP", "STATE", "finished", "REPLY", "full"), "no such user")
-		},
-	},
-	{ // switches discovery off, checks that a refusal is certain, and adds the next step of a chain
-		since: "33ec685", dir: "testdata/programs/contract", lacking: []string{"node"}, prepare: []string{"PAUSE", "paused", "in"},
-		transcript: "may have been added: false\nfirst\n",
-		check: func(t *testing.T, c *servertest.Client) {
-			require.Equal(t, "1", c.Info("stats", "total_jobs_acked"))
-			require.Equal(t, ":1\r\n", c.Do("QLEN", "next"))
-		},
-	},
-	{ // replaces, finds and cancels jobs by their keys, and reports progress
-		since: "12fd3036", dir: "testdata/programs/keys", prepare: []string{"QSET", "index", "KEEP", "3600"},
-		transcript: "found the new job: true\ncancelled by key: true\nnew\ncancelled when done: false\n",
-		check: func(t *testing.T, c *servertest.Client) {
-			require.Equal(t, noJobs, c.Do("JSCAN", "BUSYLOOP", "STATE", "queued", "STATE", "active"))
-			require.Contains(t, c.Do("JSCAN", "BUSYLOOP", "STATE", "finished", "REPLY", "full"), "$3\r\nnew\r\n")
-		},
-	},
-	batchProgram,
-}
+first after 0 failures
+changed after 0 failures
+new after 0 failures
+open after 0 failures
+open after 0 failures
+done: 12 pages
+buried: dead
+failed: dead
+cancelled when done: false
+`
 
-// The client packages of each release work with today's broker.
-func TestClientPackages(t *testing.T) {
+// A program adds, replaces, finds and cancels jobs, its worker ends them in every way, and it reads their outcomes.
+func TestProgramWithJobs(t *testing.T) {
 	t.Parallel()
-	for i, release := range releases {
-		known := slices.DeleteFunc(slices.Clone(releasedPrograms), func(r releasedProgram) bool { return slices.Index(releases, r.since) > i })
-		if len(known) == 0 {
-			continue
-		}
-		t.Run(release, func(t *testing.T) {
-			t.Parallel()
-			root := sources(t, release)
-			require.NoError(t, os.CopyFS(filepath.Join(root, "program", "testdata", "programs"), os.DirFS("testdata/programs")))
-			for _, program := range known {
-				program.run(t, root, "./program/")
-			}
-		})
-	}
-}
-
-// Programs that were written for the released packages do the same with today's.
-func TestReleasedPrograms(t *testing.T) {
-	t.Parallel()
-	for _, program := range releasedPrograms {
-		program.run(t, checkout, "./server/tests/released/")
-	}
-}
-
-// run runs the program with the packages of the sources in root. testdataIn is the directory in them that has testdata.
-func (r releasedProgram) run(t *testing.T, root, testdataIn string) {
-	r.inEachLanguage(t, root, testdataIn, func(t *testing.T, program runnable) {
+	withEachPackage(t, "jobs", func(t *testing.T, program runnable) {
 		p := servertest.Exec(t)
 		c := p.Dial(t)
-		c.Do(r.prepare...)
-		require.Equal(t, r.transcript, program(p.Addr))
-		r.check(t, c)
-	})
-}
-
-// runnable runs a program, and returns its output.
-type runnable func(args ...string) string
-
-// inEachLanguage runs a subtest for each language that has the program. See run for root and testdataIn.
-func (r releasedProgram) inEachLanguage(t *testing.T, root, testdataIn string, test func(*testing.T, runnable)) {
-	name := filepath.Base(r.dir) + " of " + r.since + " in "
-	t.Run(name+"go", func(t *testing.T) {
-		t.Parallel()
-		program := filepath.Join(t.TempDir(), "program")
-		servertest.Build(t, root, program, testdataIn+r.dir+"/go")
-		test(t, func(args ...string) string { return output(t, nil, program, args...) })
-	})
-	for _, l := range languages {
-		if slices.Contains(r.lacking, l.name) {
-			continue
+		for _, line := range []string{"PAUSE paused in", "QSET accounts ORDERED", "QSET mail KEEP 3600", "QSET next MAXJOBS 1", "ADDJOB next fills 0"} {
+			require.NotRegexp(t, "^-", c.Do(strings.Fields(line)...))
 		}
-		t.Run(name+l.name, func(t *testing.T) {
-			t.Parallel()
-			test(t, func(args ...string) string {
-				return interpret(t, l.interpreter, root, r.dir+"/program"+l.extension, args...)
-			})
-		})
-	}
+		require.ElementsMatch(t, strings.Split(jobsTranscript, "\n"), strings.Split(program(p.Addr), "\n"))
+		require.Len(t, scan(t, c, "next"), 2, "a follow-up may exceed the quota")
+		require.Empty(t, scan(t, c, "accounts"))
+		require.Contains(t, c.Do("JSCAN", "BUSYLOOP", "STATE", "dead", "REPLY", "full"), "broken")
+		require.Contains(t, c.Do("JSCAN", "BUSYLOOP", "STATE", "finished", "REPLY", "full"), "no such user")
+		require.Contains(t, c.Do("SCHEDULES"), "yearly")
+	})
 }
 
 // interpret runs a script with the client packages of the sources in root, and returns its output.

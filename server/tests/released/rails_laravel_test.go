@@ -5,6 +5,7 @@ package released
 import (
 	"fmt"
 	"maps"
+	"os"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -76,7 +77,7 @@ func (a application) runUnderSettings(t *testing.T, nodes cluster) {
 	for queue, settings := range generousQueues {
 		require.Contains(t, c.Do(strings.Fields("QSET "+queue+" "+settings)...), "OK")
 	}
-	run := a.runner(t, nodes[at].Addr, append(queues, "full")...)
+	run := a.runner(t, t.TempDir(), nodes[at].Addr, append(queues, "full")...)
 	run(checkout, "add")
 	require.Contains(t, c.Do("QSET", "full", "MAXJOBS", "1", "MAXBYTES", "1", "GROUPMAXJOBS", "1"), "OK")
 	notes := run(checkout, "finish")
@@ -106,30 +107,28 @@ func followerOrOnlyNode(t *testing.T, clients []*servertest.Client) int {
 // Brokers, producers and workers can be upgraded in any order, also while jobs are being retried.
 func TestRailsAndLaravelAcrossVersions(t *testing.T) {
 	t.Parallel()
-	const release = "6fb5e40"
-	old := sources(t, release)
-	oldBroker := releasedBinary(t, release)
+	old := releasedSources(t)
+	oldBroker := releasedBinary(t)
 	today := servertest.Binary(t)
+	queues := []string{"plain", "ordered"}
 	for _, tc := range []struct {
 		name          string
 		brokers       []string
 		before, after string // the packages that add and begin the jobs, and those that finish them
-		queues        []string
 	}{
-		{"old broker", []string{oldBroker}, checkout, checkout, []string{"plain", "ordered"}},
-		{"mixed cluster and packages", []string{today, releasedBinary(t, latest)}, sources(t, latest), checkout, []string{"plain", "ordered"}},
-		{"old package", []string{today}, old, old, []string{"plain"}},
-		{"package upgraded", []string{today}, old, checkout, []string{"plain"}},
-		{"package downgraded", []string{today}, checkout, old, []string{"plain"}},
+		{"old broker", []string{oldBroker}, checkout, checkout},
+		{"old package", []string{today}, old, old},
+		{"package upgraded in a mixed cluster", []string{today, oldBroker}, old, checkout},
+		{"package downgraded", []string{today}, checkout, old},
 	} {
 		for _, a := range applications {
 			t.Run(tc.name+"/"+a.script, func(t *testing.T) {
 				t.Parallel()
-				n := startCluster(t, nil, tc.brokers...)[0]
+				n := startCluster(t, withoutLog, tc.brokers...)[0]
 				require.Contains(t, n.dial(t).Do("QSET", "ordered", "ORDERED"), "OK")
-				run := a.runner(t, n.Addr, tc.queues...)
+				run := a.runner(t, t.TempDir(), n.Addr, queues...)
 				notes := run(tc.before, "add") + run(tc.before, "begin") + run(tc.after, "finish")
-				for _, queue := range tc.queues {
+				for _, queue := range queues {
 					require.Equal(t, a.history, jobHistory(notes, queue), queue)
 				}
 			})
@@ -137,9 +136,29 @@ func TestRailsAndLaravelAcrossVersions(t *testing.T) {
 	}
 }
 
-// runner returns a function that runs a step of the application with the packages of the sources in root.
-func (a application) runner(t *testing.T, addr string, queues ...string) func(root, step string) string {
-	batches := filepath.Join(t.TempDir(), "batches.sqlite")
+// Today's workers finish the jobs that the packages of 0.3 and 0.6 have added and begun. The archives have an export of each application's
+// jobs, and what it has noted so far.
+func TestStoredJobsOfRailsAndLaravel(t *testing.T) {
+	t.Parallel()
+	for _, commit := range []string{"6fb5e40", "12fd3036"} {
+		for _, a := range applications {
+			t.Run(commit+"/"+a.script, func(t *testing.T) {
+				t.Parallel()
+				dir := unpack(t, commit, "frameworks")
+				notes, err := os.ReadFile(filepath.Join(dir, a.script+".notes"))
+				require.NoError(t, err)
+				p := servertest.Exec(t, withoutLog...)
+				output(t, nil, servertest.Binary(t), "import", filepath.Join(dir, a.script+".jsonl"), "--to", p.Addr)
+				run := a.runner(t, dir, p.Addr, "plain")
+				require.Equal(t, a.history, jobHistory(string(notes)+run(checkout, "finish"), "plain"))
+			})
+		}
+	}
+}
+
+// runner returns a function that runs a step of the application with the packages of the sources in root. Its database is in dir.
+func (a application) runner(t *testing.T, dir, addr string, queues ...string) func(root, step string) string {
+	batches := filepath.Join(dir, "batches.sqlite")
 	return func(root, step string) string {
 		env := []string{"BATCHES=" + batches, "RUBYLIB=" + root + "/client/ruby/lib", "PHP_SOURCES=" + root + "/client/php/src"}
 		return output(t, env, servertest.Need(t, a.interpreter), append([]string{"testdata/frameworks/" + a.script, addr, step}, queues...)...)

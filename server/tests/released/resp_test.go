@@ -4,6 +4,8 @@ package released
 
 import (
 	"fmt"
+	"os"
+	"path/filepath"
 	"regexp"
 	"slices"
 	"strconv"
@@ -31,205 +33,6 @@ func commands(t *testing.T, p *servertest.Process, seen *facts) {
 	}
 }
 
-// conversation has the commands that one client sends, one per line. They are those of 0.1.
-const conversation = `
-PING
-PING hello
-ECHO hello
-SELECT 0
-SELECT 1
-SELECT 0
-TIME
-READONLY
-COMMAND INFO addjob nosuch
-COMMAND DOCS
-AUTH x
-AUTH default x
-AUTH nobody x
-HELLO
-HELLO 2
-HELLO 2 AUTH default x SETNAME me
-HELLO 4
-HELLO 3
-SHOW D-00000000-AAAAAAAAAAAAAAAAAAAAAAAA-05a1
-CONFIG GET hz
-GETJOB NOHANG FROM nobody
-HELLO 2
-NOSUCH
-SHOW
-SHOW bad
-SHOW D-00000000-AAAAAAAAAAAAAAAAAAAAAAAA-05a1
-WORKING D-00000000-AAAAAAAAAAAAAAAAAAAAAAAA-05a1
-QSTAT nobody
-QPEEK nobody 1
-GETJOB NOHANG FROM nobody
-GETJOB TIMEOUT 1 FROM nobody
-
-ADDJOB mail hello 0
-SHOW $id
-SHOW $id FULL
-QLEN mail
-QPEEK mail 1
-QPEEK mail -1
-QSTAT mail
-QSTAT mail FULL
-GETJOB FROM mail
-WORKING $id
-NACK $id
-GETJOB WITHCOUNTERS COUNT 5 FROM other mail
-NACK $id DELAY 0 REASON nobody
-GETJOB NOHANG TIMEOUT 5 COUNT 1 FROM mail
-ENQUEUE $id
-DEQUEUE $id
-ENQUEUE $id
-BURY $id REASON broken
-SHOW $id FULL
-KICK mail COUNT 5
-BURY $id
-KICKJOB $id
-PROMOTE $id
-PROMOTE $id PRIORITY 5
-ACKJOB $id
-ACKJOB $id
-ACKJOB
-FASTACK $id
-DELJOB $id
-ADDJOB late hello 100 REPLICATE 1 SYNC 1 DELAY 50 RETRY 20 TTL 100 MAXLEN 5 PRIORITY 7 MAXTRIES 3 BACKOFF 1 60
-SHOW $id FULL
-ADDJOB once hello 0 RETRY 0 ASYNC
-SHOW $id
-QPURGE late
-QPURGE once STATE queued STATE dead bcast
-ADDJOB mail hello 0 RETRY
-ADDJOB mail hello 0 BOGUS 1
-ADDJOB mail hello x
-ADDJOB mail hello -1
-ADDJOB mail hello 0 TTL 0
-ADDJOB mail hello 0 RETRY -1
-ADDJOB mail hello 0 DELAY -1
-ADDJOB mail hello 0 MAXLEN 0
-ADDJOB mail hello 0 REPLICATE 0
-ADDJOB mail hello 0 REPLICATE 2
-ADDJOB mail hello 0 DELAY 5 TTL 5
-ADDJOB mail hello 0 RETRY 0 REPLICATE 2
-GETJOB FROM
-GETJOB COUNT 0 FROM mail
-NACK $id DELAY
-QPURGE mail STATE nosuch
-KICK mail COUNT 0
-
-ADDJOB full hello 0
-ADDJOB full hello 0 MAXLEN 1
-QSCAN MINLEN 1
-QSCAN 0 COUNT 10 BUSYLOOP MINLEN 1 MAXLEN 5 IMPORTRATE 0
-JSCAN
-JSCAN 0 COUNT 10 BUSYLOOP QUEUE full STATE queued REPLY all
-QSCAN bogus
-JSCAN STATE bogus
-JSCAN REPLY bogus
-PAUSE full state
-PAUSE full in
-ADDJOB full hello 0
-PAUSE full out
-GETJOB NOHANG FROM full
-PAUSE full all bcast
-PAUSE full none
-PAUSE full bogus
-
-MULTI
-PING
-ADDJOB batch hello 0
-GETJOB FROM batch
-EXEC
-MULTI
-DISCARD
-MULTI
-NOSUCH
-EXEC
-EXEC
-DISCARD
-
-CONFIG GET hz
-CONFIG GET nosuch
-CONFIG SET hz 20
-CONFIG SET hz x
-CONFIG SET nosuch 1
-CONFIG SET hz 10 maxclients 9000
-CONFIG REWRITE
-CONFIG RESETSTAT
-CONFIG BOGUS
-CLIENT ID
-CLIENT GETNAME
-CLIENT SETNAME worker
-CLIENT GETNAME
-CLIENT SETINFO LIB-NAME x
-CLIENT TRACKING ON
-CLIENT NO-EVICT ON
-CLIENT PAUSE 0
-CLIENT REPLY ON
-CLIENT KILL 127.0.0.1:1
-CLIENT KILL ID 123456 ADDR 127.0.0.1:1 TYPE normal SKIPME yes
-CLIENT BOGUS
-CLUSTER MYID
-CLUSTER NODES
-CLUSTER FORGET x
-CLUSTER MEET 127.0.0.1 x
-CLUSTER SAVECONFIG
-CLUSTER SLOTS
-CLUSTER BOGUS
-CLUSTER LEAVING
-CLUSTER LEAVING yes
-GETJOB FROM nobody
-CLUSTER LEAVING no
-CLUSTER RESET soft
-SLOWLOG RESET
-SLOWLOG GET 0
-SLOWLOG LEN
-SLOWLOG BOGUS
-LATENCY LATEST
-LATENCY HISTORY command
-LATENCY RESET
-LATENCY GRAPH command
-LATENCY BOGUS
-DEBUG ERROR XX
-DEBUG SLEEP 0
-DEBUG STRUCTSIZE
-DEBUG FLUSHALL
-DEBUG BOGUS
-BGREWRITEAOF
-BACKUP copy
-LOADJOB x
-INFO nosuch
-SHUTDOWN BOGUS
-
-ACL WHOAMI
-ACL LIST
-ACL USERS
-ACL CAT
-ACL CAT produce
-ACL CAT consume
-ACL CAT inspect
-ACL CAT admin
-ACL SETUSER bob on >pw ~mail +@produce +qlen
-ACL GETUSER bob
-ACL SETUSER bob bogus
-ACL LOG RESET
-AUTH bob pw
-ACL WHOAMI
-ADDJOB sms hello 0
-GETJOB FROM mail
-AUTH bob no
-RESET
-ACL DELUSER bob
-CONFIG SET requirepass pw
-RESET
-PING
-AUTH pw
-AUTH default pw
-CONFIG SET requirepass ""
-MONITOR
-`
-
 // masks replace the parts of replies that are different each time.
 var masks = []struct {
 	what *regexp.Regexp
@@ -242,13 +45,42 @@ var masks = []struct {
 	{regexp.MustCompile(`("(?:ctime|ttl|next-requeue-within|next-awake-within|age|idle|oldest-age|id|token|next|memory-bytes|[a-z]+-at)" )\d+`), "${1}N"},
 }
 
-// replies records the replies to the conversation. It starts a new broker for it.
-func replies(t *testing.T, _ *servertest.Process, seen *facts) {
-	p := servertest.Exec(t, "--appendonly", "no")
-	converse(t, p.Dial(t), conversation, func(line, reply string) { seen.note(reply, line) })
-	other := p.Dial(t)
-	seen.note(strings.TrimSpace(other.Do("QUIT")), "QUIT")
-	other.Closed()
+// scripts records the replies to each file in testdata/scripts, which has a command on each line.
+func scripts(t *testing.T, _ *servertest.Process, seen *facts) {
+	paths, err := filepath.Glob("testdata/scripts/*.txt")
+	require.NoError(t, err)
+	for _, path := range paths {
+		script, err := os.ReadFile(path)
+		require.NoError(t, err)
+		inBothProtocols(t, seen, strings.TrimSuffix(filepath.Base(path), ".txt"), func(_ *servertest.Process, c *servertest.Client, heard listener) {
+			converse(t, c, string(script), heard)
+		})
+	}
+}
+
+// listener gets a command and its reply.
+type listener func(line, reply string)
+
+// inBothProtocols records a conversation with a new broker in RESP2, and with another in RESP3. A reply that is the same in both is one fact.
+func inBothProtocols(t *testing.T, seen *facts, name string, talk func(*servertest.Process, *servertest.Client, listener)) {
+	replies := func(protocol string) *facts {
+		p := servertest.Exec(t, withoutLog...)
+		c := p.Dial(t)
+		c.Do("HELLO", protocol)
+		heard := newFacts()
+		talk(p, c, func(line, reply string) { heard.note(reply, name+":", line) })
+		return heard
+	}
+	resp2 := replies("2")
+	resp3 := replies("3")
+	for _, key := range resp2.keys {
+		if resp2.values[key] == resp3.values[key] {
+			seen.note(resp2.values[key], key)
+			continue
+		}
+		seen.note(resp2.values[key], key, "in RESP2")
+		seen.note(resp3.values[key], key, "in RESP3")
+	}
 }
 
 var (
@@ -258,7 +90,7 @@ var (
 
 // converse sends the lines of a script, and reports each reply. A line that is repeated gets a number. $id stands for
 // the id of the latest job, and $token for the latest token.
-func converse(t *testing.T, c *servertest.Client, script string, heard func(line, reply string)) {
+func converse(t *testing.T, c *servertest.Client, script string, heard listener) {
 	t.Helper()
 	id := ""
 	delivery := ""
@@ -307,14 +139,15 @@ func masked(t *testing.T, raw string) string {
 	return text
 }
 
-// show writes a reply in one line: +status, -error, "bulk", number, null, [array], {map}. In RESP2 there are two nulls:
+// show writes a reply in one line: +status, -CODE, "bulk", number, null, [array], {map}. In RESP2 there are two nulls:
 // null$ for a bulk string, null* for an array.
 func show(reply any) string {
 	switch v := reply.(type) {
 	case string:
 		return "+" + v
 	case resp.ErrorReply:
-		return "-" + string(v)
+		code, _, _ := strings.Cut(string(v), " ")
+		return "-" + code
 	case []byte:
 		if v == nil {
 			return "null$"

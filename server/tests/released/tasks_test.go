@@ -3,8 +3,10 @@
 package released
 
 import (
+	"os"
 	"path/filepath"
 	"slices"
+	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -12,35 +14,54 @@ import (
 	"github.com/disqo/disqo/server/tests/servertest"
 )
 
-// batchProgram enqueues a batch of two tasks and runs it. With the ID of such a batch as its second argument, it runs that one instead.
-var batchProgram = releasedProgram{
-	since: "12fd3036", dir: "testdata/programs/tasks", lacking: []string{"ruby", "php"}, prepare: []string{"QSET", "images", "MAXTRIES", "5"},
-	transcript: "resize\nresize\nnotify: 2 of 2\nbatch: 2 done\n",
-	check: func(t *testing.T, c *servertest.Client) {
-		require.Equal(t, noJobs, c.Do("JSCAN", "BUSYLOOP", "QUEUE", "images", "STATE", "queued", "STATE", "active", "STATE", "dead"))
-	},
+// withStoredTasks runs a test at a broker that has opened the log with this name of a release, and at one that has imported its export.
+// dir has the other files of the archive.
+func withStoredTasks(t *testing.T, commit, name string, test func(p *servertest.Process, dir string)) {
+	dir := filepath.Join(unpack(t, commit, name), name)
+	test(servertest.ExecIn(t, dir, withLog...), dir)
+
+	p := servertest.Exec(t, withoutLog...)
+	output(t, nil, servertest.Binary(t), "import", storedData(commit, name+".jsonl"), "--to", p.Addr)
+	test(p, dir)
 }
 
-// Today's workers finish a batch that a release has left in its log, or in an export.
-func TestStoredBatch(t *testing.T) {
+// A program runs a batch of two tasks: its own, and those that 0.6 and 0.7 have stored.
+func TestProgramWithBatch(t *testing.T) {
 	t.Parallel()
-	batchProgram.inEachLanguage(t, checkout, "./server/tests/released/", func(t *testing.T, program runnable) {
-		finish := func(p *servertest.Process) {
-			c := p.Dial(t)
-			batches := scan(t, c, "images")
-			require.Len(t, batches, 1)
-			require.Equal(t, batchProgram.transcript, program(p.Addr, batches[0].(string)))
-			batchProgram.check(t, c)
+	withEachPackage(t, "batch", func(t *testing.T, program runnable) {
+		finish := func(p *servertest.Process, id ...string) {
+			require.Equal(t, "resize\nresize\nnotify: 2 of 2\nbatch: 2 done\n", program(append([]string{p.Addr}, id...)...))
+			require.Equal(t, noJobs, p.Dial(t).Do("JSCAN", "BUSYLOOP", "QUEUE", "images", "STATE", "queued", "STATE", "active", "STATE", "dead"))
 		}
-		for _, release := range releases[slices.Index(releases, batchProgram.since):] {
-			data := filepath.Join("..", "durable", "testdata", release)
-			dir := t.TempDir()
-			output(t, nil, servertest.Need(t, "tar"), "-xzf", filepath.Join(data, "tasks.tar.gz"), "-C", dir)
-			finish(servertest.ExecIn(t, filepath.Join(dir, "tasks"), "--profile", "production"))
+		finish(servertest.Exec(t))
+		for _, commit := range []string{"12fd3036", "bbf1e88d"} {
+			withStoredTasks(t, commit, "tasks", func(p *servertest.Process, _ string) {
+				batches := scan(t, p.Dial(t), "images")
+				require.Len(t, batches, 1)
+				finish(p, batches[0].(string))
+			})
+		}
+	})
+}
 
-			p := servertest.Exec(t, "--profile", "production")
-			output(t, nil, servertest.Binary(t), "import", filepath.Join(data, "tasks.jsonl"), "--to", p.Addr)
-			finish(p)
-		}
+// A worker continues the two tasks that 0.7 has stored with a saved step: one sleeps for decades, and one is dead.
+func TestProgramWithSteps(t *testing.T) {
+	t.Parallel()
+	withEachPackage(t, "steps", func(t *testing.T, program runnable) {
+		withStoredTasks(t, "bbf1e88d", "steps", func(p *servertest.Process, dir string) {
+			noted, err := os.ReadFile(filepath.Join(dir, "ids"))
+			require.NoError(t, err)
+			asleep, dead, _ := strings.Cut(strings.TrimSpace(string(noted)), "\n")
+			c := p.Dial(t)
+			saved := jobFields(t, c, asleep)["body"]
+			require.Equal(t, one, c.Do("ENQUEUE", asleep))
+			require.Equal(t, one, c.Do("KICKJOB", dead))
+
+			lines := slices.Sorted(strings.Lines(program(p.Addr)))
+			require.Equal(t, []string{"order 1 has ch_1\n", "order 2 has ch_2\n", "order 2 is shipped\n"}, lines)
+			require.Equal(t, []any{asleep}, scan(t, c, "orders"))
+			require.Equal(t, saved, jobFields(t, c, asleep)["body"])
+			require.Contains(t, c.Do("JSCAN", "BUSYLOOP", "STATE", "delayed"), asleep)
+		})
 	})
 }

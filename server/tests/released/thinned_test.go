@@ -14,7 +14,7 @@ import (
 	"github.com/disqo/disqo/server/tests/servertest"
 )
 
-// The latest release opens a log whose segments behind a backlog were thinned, after a kill.
+// The release opens a log whose segments behind a backlog were thinned, after a kill.
 func TestReleaseOpensThinnedLog(t *testing.T) {
 	t.Parallel()
 	const backlog, segment = 500, 1 << 20
@@ -41,7 +41,7 @@ func TestReleaseOpensThinnedLog(t *testing.T) {
 		})) >= 3
 	})
 	n.Kill()
-	n.start(t, releasedBinary(t, latest))
+	n.start(t, releasedBinary(t))
 	c = n.dial(t)
 	require.ElementsMatch(t, waiting, scan(t, c, "backlog"))
 	require.Empty(t, scan(t, c, "q"))

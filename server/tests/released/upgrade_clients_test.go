@@ -90,7 +90,7 @@ func paced(step work) work {
 	}
 }
 
-// jobLoad uses what every release has.
+// jobLoad adds plain and at-most-once jobs.
 func jobLoad() *load {
 	l := &load{name: "jobs", queues: []string{"plain"}, check: torture.NewChecker()}
 	for _, queue := range []string{"plain", "plain", "plain", onceQueue} {

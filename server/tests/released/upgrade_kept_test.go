@@ -53,9 +53,9 @@ func fetchKept(t *testing.T, nodes []*servertest.Client, want []string) {
 			t.Logf("kept jobs that came: %q", got)
 		}
 	}()
-	for _, c := range nodes { // KICK brings back only the jobs that its node holds
+	for _, c := range nodes { // KICK LOCAL brings back only the jobs that its node holds
 		dead := scan(t, c, "dead")
-		c.Do("KICK", "dead", "COUNT", "1000")
+		c.Do("KICK", "dead", "COUNT", "1000", "LOCAL")
 		servertest.Until(t, "the kicked jobs are done at all nodes", upgradeWithin, func() bool {
 			return !slices.ContainsFunc(nodes, func(n *servertest.Client) bool {
 				fetch(n, "dead")

@@ -15,7 +15,7 @@ import (
 // Each mix of versions adds two jobs of each kind that its TTL does not show, and finishes one of them.
 func TestUpgradeKeepsJobsOfEachKind(t *testing.T) {
 	t.Parallel()
-	old := releasedBinary(t, oldestPeer)
+	old := releasedBinary(t)
 	nodes := startCluster(t, withLogAndTubes, old, old, old)
 	require.Equal(t, ok, nodes[0].dial(t).Do("QSET", "ttl-*", "TTL", "86400"))
 	queues := []string{"ttl-list", "ttl-moved", "ttl-tube", "endless"}
@@ -45,22 +45,4 @@ func TestUpgradeKeepsJobsOfEachKind(t *testing.T) {
 		require.Len(t, servertest.Decode(t, c.Do("LPOP", queue, "100")), kept, queue)
 	}
 	awaitEmpty(t, nodes.dial(t), queues...)
-}
-
-// Version 0.4 records a pause-tube as a PAUSE too. That must not outlast it.
-func TestUpgradeKeepsATubePause(t *testing.T) {
-	t.Parallel()
-	old := releasedBinary(t, "4ec6773")
-	n := startNode(t, old, withLogAndTubes)
-	n.dial(t).Do("PAUSE", "default", "in")
-	require.Equal(t, "PAUSED", dialTubes(t, n.dial(t)).do(t, "pause-tube default 3600"))
-	for range 2 {
-		n.restart(t, servertest.Binary(t))
-		require.Equal(t, "+all\r\n", n.dial(t).Do("PAUSE", "default", "state"))
-	}
-	require.Equal(t, "PAUSED", dialTubes(t, n.dial(t)).do(t, "pause-tube default 0"))
-	for _, program := range []string{servertest.Binary(t), old} {
-		n.restart(t, program)
-		require.Equal(t, "+in\r\n", n.dial(t).Do("PAUSE", "default", "state"))
-	}
 }

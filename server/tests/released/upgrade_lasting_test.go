@@ -92,7 +92,7 @@ func (s *lasting) add(t *testing.T, c *servertest.Client, phase string) {
 		return job[4].(int64)
 	}
 	outdated := deliver()
-	require.Equal(t, ":1\r\n", c.Do("NACK", fmt.Sprint(id, ":", outdated)))
+	require.Equal(t, ":1\r\n", c.Do("NACK", fmt.Sprint(id, ":", outdated), "DELAY", "0"))
 	s.deliveries = append(s.deliveries, fenced{id, outdated, deliver()})
 }
 
@@ -103,7 +103,7 @@ func (s *lasting) schedule(t *testing.T, c *servertest.Client, name, when string
 	s.schedules[name] = schedules(t, c)[name]
 }
 
-// schedules returns the schedules of a node by name, with the fields that all releases have.
+// schedules returns the schedules of a node by name, with the fields that must not change during an upgrade.
 func schedules(t *testing.T, c *servertest.Client) map[string]map[any]any {
 	t.Helper()
 	all := map[string]map[any]any{}
@@ -157,7 +157,7 @@ func awaitListCopies(t *testing.T, nodes []*servertest.Client) {
 	taken := regexp.MustCompile(`\n(removed|moved|popped)`)
 	for _, c := range nodes {
 		servertest.Until(t, "a node has only the elements that stay", upgradeWithin, func() bool {
-			return !taken.MatchString(c.Do("JSCAN", "BUSYLOOP", "QUEUE", "stays", "REPLY", "all"))
+			return !taken.MatchString(c.Do("JSCAN", "BUSYLOOP", "QUEUE", "stays", "REPLY", "all", "LOCAL"))
 		})
 	}
 }

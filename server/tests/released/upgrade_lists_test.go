@@ -14,32 +14,12 @@ import (
 	"github.com/disqo/disqo/server/tests/servertest"
 )
 
-// The parts of a list that nodes of 0.2 have stored are one list when all of them start with this version, and after the first
-// leader has failed.
-func TestUpgradeJoinsLists(t *testing.T) {
-	t.Parallel()
-	old := releasedBinary(t, "1de8fb5")
-	nodes := startCluster(t, withLog, old, old, old)
-	lists := expectedLists{}
-	for range 2 {
-		for i, c := range nodes.dial(t) {
-			lists.push(t, c, i, "RPUSH", "both ends")
-			lists.push(t, c, i, "LPUSH", "both ends")
-			lists.push(t, c, i, "LPUSH", fmt.Sprint("idle ", i))
-			lists.useAsQueues(t, c, i)
-		}
-	}
-	upgradeAtOnce(t, nodes)
-	lists.check(t, nodes.dial(t))
-	lists.check(t, killLeader(t, nodes).dial(t))
-}
-
 // Lists stay exactly what they are during a rolling upgrade and on the way back, and after the leader has failed then. Each mix of
 // versions pushes, pops, moves and edits.
 func TestUpgradeKeepsLists(t *testing.T) {
 	t.Parallel()
 	withAndWithoutLog(t, func(t *testing.T, directives []string) {
-		old := releasedBinary(t, latest)
+		old := releasedBinary(t)
 		nodes := startCluster(t, directives, old, old, old)
 		lists := expectedLists{}
 		lists.edit(t, nodes.dial(t), "released ")
@@ -50,7 +30,7 @@ func TestUpgradeKeepsLists(t *testing.T) {
 				clients := nodes.dial(t)
 				lists.check(t, clients)
 				for _, c := range clients {
-					lists.useAsQueues(t, c, throughLeader)
+					lists.useAsQueues(t, c)
 				}
 				lists.edit(t, clients, fmt.Sprint("round ", round, " node ", i, " "))
 			}
@@ -111,8 +91,8 @@ func (l expectedLists) edit(t *testing.T, nodes []*servertest.Client, prefix str
 type expectedLists map[string][]element
 
 type element struct {
-	body string
-	node int // where it was pushed or moved
+	Body string
+	Node int // where it was pushed or moved
 }
 
 // throughLeader is the node of all elements in a cluster with a leader, so that their whole order is certain.
@@ -129,7 +109,7 @@ func (l expectedLists) check(t *testing.T, nodes []*servertest.Client) {
 		}
 		byNode := map[int][]string{}
 		for _, e := range want {
-			byNode[e.node] = append(byNode[e.node], e.body)
+			byNode[e.Node] = append(byNode[e.Node], e.Body)
 		}
 		for node, own := range byNode {
 			require.Equal(t, own, among(got, own), "%s: the elements from node %d", name, node)
@@ -139,32 +119,32 @@ func (l expectedLists) check(t *testing.T, nodes []*servertest.Client) {
 }
 
 // useAsQueues pushes to one end of some lists, and pops and moves at the other one.
-func (l expectedLists) useAsQueues(t *testing.T, c *servertest.Client, node int) {
+func (l expectedLists) useAsQueues(t *testing.T, c *servertest.Client) {
 	t.Helper()
 	for _, db := range []string{"db3:", ""} {
-		l.push(t, c, node, "LPUSH", db+"left")
-		l.push(t, c, node, "RPUSH", db+"right")
+		l.push(t, c, "LPUSH", db+"left")
+		l.push(t, c, "RPUSH", db+"right")
 		l.take(t, db+"left", inDatabase(t, c, "RPOP", db+"left"))
 		l.take(t, db+"right", inDatabase(t, c, "LPOP", db+"right"))
 	}
 	moved := l.take(t, "left", inDatabase(t, c, "LMOVE", "left", "working", "RIGHT", "LEFT"))
-	l["working"] = slices.Insert(l["working"], 0, element{moved, node})
+	l["working"] = slices.Insert(l["working"], 0, element{moved, throughLeader})
 	finished := l.take(t, "right", inDatabase(t, c, "LMOVE", "right", "working", "LEFT", "LEFT"))
 	require.EqualValues(t, 1, inDatabase(t, c, "LREM", "working", "1", finished))
 }
 
 // push adds a few elements with LPUSH or RPUSH.
-func (l expectedLists) push(t *testing.T, c *servertest.Client, node int, command, name string) {
+func (l expectedLists) push(t *testing.T, c *servertest.Client, command, name string) {
 	t.Helper()
 	var added []string
 	for range 4 {
-		e := element{fmt.Sprintf("%s %d", name, pushes.Add(1)), node}
+		e := element{fmt.Sprintf("%s %d", name, pushes.Add(1)), throughLeader}
 		at := 0
 		if command == "RPUSH" {
 			at = len(l[name])
 		}
 		l[name] = slices.Insert(l[name], at, e)
-		added = append(added, e.body)
+		added = append(added, e.Body)
 	}
 	require.IsType(t, int64(0), inDatabase(t, c, command, name, added...))
 }
@@ -175,7 +155,7 @@ var pushes atomic.Int64
 // take removes the element that a pop or a move has answered with, and returns it.
 func (l expectedLists) take(t *testing.T, name string, reply any) string {
 	t.Helper()
-	at := slices.IndexFunc(l[name], func(e element) bool { return e.body == reply })
+	at := slices.IndexFunc(l[name], func(e element) bool { return e.Body == reply })
 	require.GreaterOrEqual(t, at, 0, "%s has no element %v", name, reply)
 	l[name] = slices.Delete(l[name], at, at+1)
 	return reply.(string)
@@ -183,7 +163,7 @@ func (l expectedLists) take(t *testing.T, name string, reply any) string {
 
 func bodies(elements []element) (all []string) {
 	for _, e := range elements {
-		all = append(all, e.body)
+		all = append(all, e.Body)
 	}
 	return all
 }
@@ -225,7 +205,7 @@ func awaitOnlyCopiesOf(t *testing.T, nodes []*servertest.Client, queue string, e
 	t.Helper()
 	for i, c := range nodes {
 		servertest.Until(t, fmt.Sprintf("node %d has no finished element of %s", i, queue), upgradeWithin, func() bool {
-			reply := servertest.Decode(t, c.Do("JSCAN", "BUSYLOOP", "QUEUE", queue, "REPLY", "all")).([]any)
+			reply := servertest.Decode(t, c.Do("JSCAN", "BUSYLOOP", "QUEUE", queue, "REPLY", "all", "LOCAL")).([]any)
 			return !slices.ContainsFunc(reply[1].([]any), func(job any) bool {
 				fields := job.([]any)
 				return !slices.Contains(elements, fields[slices.Index(fields, "body")+1].(string))

@@ -12,11 +12,11 @@ import (
 	"github.com/disqo/disqo/server/tests/servertest"
 )
 
-// Schedules run with each mix of the latest release and this version. Each run that is counted has added a job, and no
+// Schedules run with each mix of the release and this version. Each run that is counted has added a job, and no
 // schedule adds more jobs than were due.
 func TestUpgradeWhileSchedulesRun(t *testing.T) {
 	t.Parallel()
-	old := releasedBinary(t, latest)
+	old := releasedBinary(t)
 	nodes := startCluster(t, withLog, old, old, old)
 	began := time.Now()
 	var names []string // so many that each node runs some

@@ -5,6 +5,7 @@ package released
 import (
 	"context"
 	"fmt"
+	"slices"
 	"sync"
 	"testing"
 
@@ -13,27 +14,30 @@ import (
 	"github.com/disqo/disqo/server/tests/servertest"
 )
 
-// A cluster is upgraded from a release to this version and back, one node after the other. All the time, clients
+// A cluster is upgraded from the release to this version and back, one node after the other, with the same options. All the time, clients
 // use jobs, lists, keys and tokens. No job is lost, and none comes twice. Each mix of versions also leaves elements, keys,
 // deliveries, schedules, results, settings of queues, members of a sorted set, and revised, buried and dead jobs behind. These must
 // stay what they are in all later mixes.
 func TestUpgrade(t *testing.T) {
 	t.Parallel()
-	withEachPeer(t, func(t *testing.T, release string) {
-		old := releasedBinary(t, release)
-		rollUnderLoad(t, old, servertest.Binary(t), old)
-	})
+	for name, directives := range map[string][]string{
+		"profile production": production, "appendonly yes": {"--appendonly", "yes"}, "no options": nil,
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			rollUnderLoad(t, directives)
+		})
+	}
 }
 
-// A cluster of a refused release keeps the same things on the way here through oldestPeer.
-func TestUpgradeByWayOfOldestPeer(t *testing.T) {
-	t.Parallel()
-	rollUnderLoad(t, releasedBinary(t, refusedRelease), releasedBinary(t, oldestPeer), servertest.Binary(t))
-}
-
-// rollUnderLoad starts a cluster of the first program, and gives all nodes each of the others in turn.
-func rollUnderLoad(t *testing.T, first string, others ...string) {
-	u := startUpgrade(t, first, listLoad(), keyLoad())
+func rollUnderLoad(t *testing.T, directives []string) {
+	old := releasedBinary(t)
+	u := &upgrade{cluster: joinNodes(t, slices.Concat(directives, withTubes), old, old, old), loads: []*load{listLoad(), keyLoad(), jobLoad()}}
+	u.beforeRestart = func(n *node) {
+		if directives == nil && n.program != old {
+			n.args = append(n.args, "--appendonly", "yes") // on the way back, the release must be told to load the log
+		}
+	}
 	var state lasting
 	u.afterRestart = func(changed int, step string) {
 		nodes := u.dial(t)
@@ -43,7 +47,7 @@ func rollUnderLoad(t *testing.T, first string, others ...string) {
 		awaitListCopies(t, nodes)
 	}
 	state.add(t, u.cluster[0].dial(t), "released")
-	u.roll(t, others...)
+	u.roll(t, servertest.Binary(t), old)
 	state.check(t, u.dial(t))
 	state.finish(t, u.dial(t))
 	awaitEmpty(t, u.dial(t), "fenced")
@@ -52,14 +56,9 @@ func rollUnderLoad(t *testing.T, first string, others ...string) {
 // upgrade is a cluster whose nodes change their programs, and its load.
 type upgrade struct {
 	cluster
-	loads        []*load
-	afterRestart func(changed int, step string) // called under load, when all nodes are linked; may be nil
-}
-
-// startUpgrade starts three nodes of a program. Their load is jobLoad, and the others.
-func startUpgrade(t *testing.T, program string, others ...*load) *upgrade {
-	t.Helper()
-	return &upgrade{cluster: startCluster(t, withLogAndTubes, program, program, program), loads: append(others, jobLoad())}
+	loads         []*load
+	beforeRestart func(*node)
+	afterRestart  func(changed int, step string) // called under load, when all nodes are linked
 }
 
 // roll gives all nodes each of the programs in turn, and then checks all that the clients have seen.
@@ -91,11 +90,10 @@ func (u *upgrade) change(t *testing.T, i int, program, step string) {
 	t.Helper()
 	stopProducers := u.run(t, func(l *load) []work { return l.producers })
 	u.progress(t)
+	u.beforeRestart(u.cluster[i])
 	u.cluster[i].restart(t, program)
 	u.awaitLinks(t)
-	if u.afterRestart != nil {
-		u.afterRestart(i, step)
-	}
+	u.afterRestart(i, step)
 	u.progress(t)
 	stopProducers()
 	for _, l := range u.loads {

@@ -15,8 +15,13 @@ const checker = program.getTypeChecker();
 const printer = ts.createPrinter({ removeComments: true });
 
 const note = (key, value) => console.log(`${key} -> ${value}`);
-const text = (node) => (node ? printer.printNode(ts.EmitHint.Unspecified, node, node.getSourceFile()).replace(/\s+/g, ' ') : '-');
-const generics = (node) => (node.typeParameters ? `<${node.typeParameters.map(text).join(', ')}>` : '');
+const BUILT_IN = new Set(['AbortSignal', 'Buffer', 'Date', 'Error', 'Promise', 'Record', 'Uint8Array']);
+
+// The text of a type. If it names a type of the package, any value is accepted, because a program does not depend on that name.
+function text(node) {
+  const printed = node ? printer.printNode(ts.EmitHint.Unspecified, node, node.getSourceFile()).replace(/\s+/g, ' ') : '-';
+  return (printed.match(/\b[A-Z]\w*/g) ?? []).every((name) => BUILT_IN.has(name)) ? printed : '*';
+}
 
 function isPublic(node) {
   const hidden = ts.getCombinedModifierFlags(node) & ts.ModifierFlags.NonPublicAccessibilityModifier;
@@ -26,21 +31,9 @@ function isPublic(node) {
 // Each parameter is a fact of its own, so that an optional one may be added at the end.
 function signature(name, node) {
   const required = node.parameters.filter((p) => !p.questionToken && !p.dotDotDotToken);
-  note(name, `function${generics(node)}, requires ${required.length}, returns ${released(text(node.type))}`);
-  node.parameters.forEach((p, i) => note(`${name} parameter ${i + 1}`, (p.dotDotDotToken ? '...' : '') + released(text(p.type))));
-}
-
-// Each of these types extends a released one. So a parameter still takes what it took, and a result has what it had.
-const EXTENSIONS = [
-  ['(job: WorkerJob) => unknown', 'Handler'],
-  ['run: DurableTaskRun', 'run: TaskRun'],
-  [/^AppOptions$/, '{ outbox?: string; }'],
-  [/^(PeriodicOptions|Omit<TaskOptions<Args>, 'timeLimit' \| 'parse'>)$/, 'EnqueueOptions'],
-  [/^TaskCapture$/, 'Capture'],
-];
-
-function released(type) {
-  return EXTENSIONS.reduce((result, [newer, older]) => result.replace(newer, older), type);
+  note(name, `function, requires ${required.length}`);
+  note(`${name} result`, text(node.type));
+  node.parameters.forEach((p, i) => note(`${name} parameter ${i + 1}`, text(p.type)));
 }
 
 function member(name, declarations = []) {
@@ -49,7 +42,7 @@ function member(name, declarations = []) {
     if (ts.isFunctionLike(node) && !ts.isAccessor(node)) {
       signature(key, node);
     } else {
-      note(key, (node.questionToken ? 'optional ' : '') + text(node.type || node.initializer));
+      note(key, text(node.type || node.initializer));
     }
   });
 }
@@ -67,10 +60,10 @@ function declaration(name, symbol) {
   }
   const [node] = symbol.declarations;
   if (ts.isTypeAliasDeclaration(node) && !ts.isTypeReferenceNode(node.type)) {
-    note(name, `type${generics(node)} = ${text(node.type)}`);
+    note(name, text(node.type));
     return;
   }
-  note(name, `type${generics(node)}`);
+  note(name, '*');
   members(name, checker.getDeclaredTypeOfSymbol(symbol));
   if (ts.isClassDeclaration(node)) {
     const statics = checker.getTypeOfSymbolAtLocation(symbol, node);

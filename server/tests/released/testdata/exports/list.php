@@ -19,7 +19,8 @@ function signature(string $name, ReflectionMethod $method): void
     note($name, "$kind, requires {$method->getNumberOfRequiredParameters()}, returns " . ($method->getReturnType() ?? '-'));
     foreach ($method->getParameters() as $i => $p) {
         $default = $p->isDefaultValueAvailable() ? ' = ' . json_encode($p->getDefaultValue()) : '';
-        note("$name \$$p->name", "position $i, " . ($p->getType() ?? '-') . ($p->isVariadic() ? ' ...' : '') . $default);
+        $isNamed = $p->isOptional() && $i > 0; // the manual passes options by name
+        note("$name \$$p->name", ($isNamed ? '' : "position $i, ") . ($p->getType() ?? '-') . ($p->isVariadic() ? ' ...' : '') . $default);
     }
 }
 
@@ -27,15 +28,12 @@ function members(ReflectionClass $class): void
 {
     $name = $class->name;
     note($name, 'class');
-    if (!$class->isFinal()) {
-        note("$name can be extended", 'yes');
-    }
     foreach ([...class_parents($name), ...class_implements($name)] as $base) {
         if (!str_starts_with($base, 'Illuminate') || str_starts_with($base, 'Illuminate\\Contracts')) {
             note("$name is a $base", 'yes');
         }
     }
-    $own = fn (array $members): array => array_filter($members, fn ($m): bool => $m->class === $name && $m->isPublic());
+    $own = fn (array $members): array => array_filter($members, fn ($m): bool => str_starts_with($m->class, 'Disqo') && $m->isPublic());
     foreach ($own($class->getReflectionConstants()) as $constant) {
         note("$name::$constant->name", 'constant');
     }
@@ -49,7 +47,10 @@ function members(ReflectionClass $class): void
 
 $sources = getenv('PHP_SOURCES');
 foreach (glob("$sources/{,*/}[A-Z]*.php", GLOB_BRACE) as $file) {
-    members(new ReflectionClass('Disqo' . strtr(substr($file, strlen($sources), -strlen('.php')), '/', '\\')));
+    $class = new ReflectionClass('Disqo' . strtr(substr($file, strlen($sources), -strlen('.php')), '/', '\\'));
+    if (!str_contains((string) $class->getDocComment(), '@internal')) {
+        members($class);
+    }
 }
 foreach (array_keys(require "$sources/Laravel/config.php") as $setting) {
     note("Laravel setting $setting", 'yes');

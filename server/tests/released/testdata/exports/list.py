@@ -1,92 +1,73 @@
-"""Prints what the package exports, one fact on each line.
-
-Signatures are read from the source, because their printed form differs between versions of Python.
-"""
+"""Prints what the package exports, one fact on each line. Annotations are left out, because they do not change what a program does."""
 
 import ast
 import inspect
 import re
+import subprocess
+import sys
+from collections.abc import Callable, Iterable
+from types import ModuleType
 
 import disqo
-import disqo.__main__
 import disqo.celery
-import disqo.kombu_plugin
-
-KEEP_SIGNATURE = ("own_errors()", "takes_url")  # decorators
 
 
-def note(key, value):
+def note(key: str, value: str) -> None:
     print(key, "->", value)
 
 
-def public(name):
-    return not name.startswith("_") or name.endswith("__")
+def function(name: str, f: Callable[..., object]) -> None:
+    parameters = [p for p in inspect.signature(f).parameters.values() if p.name != "self"]
+    named = [p for p in parameters if p.kind not in (p.VAR_POSITIONAL, p.VAR_KEYWORD)]
+    kind = "async def" if inspect.iscoroutinefunction(f) else "def"
+    note(name, f"{kind}, requires {sum(p.default is p.empty for p in named)}")
+    for i, p in enumerate(parameters):
+        if p not in named:
+            note(f"{name} {'*' if p.kind == p.VAR_POSITIONAL else '**'}", "yes")
+            continue
+        place = "keyword" if p.kind == p.KEYWORD_ONLY else f"position {i}"
+        is_plain = isinstance(p.default, (int, float, str, type(None)))
+        note(f"{name} {p.name}", place + (f" = {p.default!r}" if is_plain else ""))
 
 
-def text(node):
-    return ast.unparse(node) if node else "-"
+def attributes(cls: type) -> Iterable[str]:
+    """Yields the names that a class declares, or assigns to self."""
+    yield from inspect.get_annotations(cls)
+    for node in ast.walk(ast.parse(inspect.getsource(cls))):
+        if isinstance(node, ast.Attribute) and isinstance(node.ctx, ast.Store) and ast.unparse(node.value) == "self":
+            yield node.attr
 
 
-def function(name, f):
-    a = f.args
-    positional = a.posonlyargs + a.args
-    defaults = [None] * (len(positional) - len(a.defaults)) + a.defaults
-    parameters = list(zip(positional + a.kwonlyargs, defaults + a.kw_defaults))
-    decorators = [text(d) for d in f.decorator_list if text(d) not in KEEP_SIGNATURE]
-    kind = " ".join(decorators + ["def"])
-    note(name, f"{kind}, requires ({', '.join(p.arg for p, d in parameters if not d)}), returns {text(f.returns)}")
-    for i, (p, default) in enumerate(parameters):
-        if p.arg != "self":
-            place = f"position {i}" if p in positional else "keyword"
-            takes = text(p.annotation).replace("Duration", "float")  # a Duration is a float or a timedelta
-            takes = takes.replace("Transaction", "Cursor")  # a Transaction is a cursor, a connection or a session
-            note(f"{name} {p.arg}", f"{place}, {takes}" + (f" = {text(default)}" if default else ""))
-    for stars, p in ("*", a.vararg), ("**", a.kwarg):
-        if p:
-            note(f"{name} {stars}", text(p.annotation))
-
-
-def members(name, cls):
+def members(name: str, cls: type) -> None:
     note(name, "class")
     for base in cls.__mro__[1:-1]:
-        if base.__module__.partition(".")[0] in ("disqo", "builtins") or base in cls.__bases__:
+        if base.__module__ == "builtins" or base.__name__ in disqo.__all__:
             note(f"{name} is a {base.__name__}", "yes")
-    tree = ast.parse(inspect.getsource(cls)).body[0]
-    fields = [node for node in tree.body if isinstance(node, ast.AnnAssign) and public(node.target.id)]
-    for i, field in enumerate(fields):
-        note(f"{name}.{field.target.id}", f"field {i}, {text(field.annotation)}")
-    for node in tree.body:
-        if isinstance(node, ast.FunctionDef) and public(node.name):
-            function(f"{name}.{node.name}", node)
-        elif isinstance(node, ast.Assign) and public(text(node.targets[0])):
-            note(f"{name}.{text(node.targets[0])}", "attribute")
-    for node in ast.walk(tree):
-        assigned = isinstance(node, ast.Attribute) and isinstance(node.ctx, ast.Store)
-        if assigned and text(node.value) == "self" and public(node.attr):
-            note(f"{name}.{node.attr}", "attribute")
+    own = [base for base in cls.__mro__ if base.__module__.startswith("disqo")]
+    for member in sorted({member for base in own for member in (*vars(base), *attributes(base))}):
+        value = getattr(cls, member, None)
+        if member.startswith("_") and member not in ("__init__", "__call__", "__await__", "__enter__"):
+            continue
+        if inspect.isroutine(value):
+            function(f"{name}.{member}", value)
+        else:
+            note(f"{name}.{member}", "attribute")
 
 
-def exports(module, names):
+def exports(module: ModuleType, names: Iterable[str]) -> None:
     for exported in names:
         name = f"{module.__name__}.{exported}"
         value = getattr(module, exported)
         if inspect.isclass(value):
             members(name, value)
         elif inspect.ismodule(value):
-            note(name, "module")
             exports(value, value.__all__)
         else:
-            function(name, ast.parse(inspect.getsource(value)).body[0])
+            function(name, value)
 
 
 exports(disqo, disqo.__all__)
 exports(disqo.celery, ["progress", "raise_if_cancelled"])
-for option in re.findall(r"^  (?:-\w.*?, )?(--[\w-]+)", disqo.__main__._parser().format_help(), re.MULTILINE):
+usage = subprocess.check_output([sys.executable, "-m", "disqo", "--help"], text=True)
+for option in re.findall(r"^  (?:-\w.*?, )?(--[\w-]+)", usage, re.MULTILINE):
     note(f"python -m disqo {option}", "yes")
-for exported, value in inspect.getmembers(disqo.celery, inspect.isclass):
-    if value.__module__ == "disqo.celery" and public(exported):
-        members(f"disqo.celery.{exported}", value)
-note("disqo.kombu_plugin.serializer", disqo.kombu_plugin.serializer)
-for scheme, transport in disqo.kombu_plugin.TRANSPORT_ALIASES.items():
-    if transport.startswith("disqo"):
-        note(f"transport {scheme}", transport)
