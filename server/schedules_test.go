@@ -57,6 +57,7 @@ func TestCatchUpAsAValue(t *testing.T) {
 	for words, want := range map[string]string{
 		"catchup catchup 0 UNIQUE catchup":  "catch-up :0 job *5 $7 catchup $7 catchup $1 0 $6 UNIQUE $7 catchup",
 		"q b 0 UNIQUE unique catchup TTL 9": "catch-up :1 job *7 $1 q $1 b $1 0 $6 UNIQUE $6 unique $3 TTL $1 9",
+		"q b 0 nocatchup UNIQUE nocatchup":  "catch-up :0 job *5 $1 q $1 b $1 0 $6 UNIQUE $9 nocatchup $11 no-catch-up :1",
 	} {
 		require.Equal(t, "+OK\r\n", c.Do(strings.Fields("SCHEDULE s @daily "+words)...))
 		require.Contains(t, strings.NewReplacer("\r\n$3\r\njob", " job", "\r\n", " ").Replace(c.Do("SCHEDULES")), want)
@@ -96,15 +97,16 @@ func TestInvalidSchedules(t *testing.T) {
 	t.Parallel()
 	c := servertest.Start(t).Dial(t)
 	for words, want := range map[string]string{
-		"SCHEDULE s 61_*_*_*_* q b 0":         "-ERR '61 * * * *' is no time for a schedule: ...",
-		"SCHEDULE s daily q b 0":              "-ERR 'daily' is no time for a schedule: ...",
-		"SCHEDULE s 0_0_30_2_* q b 0":         "-ERR '0 0 30 2 *' ...",
-		"SCHEDULE s TZ=Mars/One_@daily q b 0": "-ERR ...",
-		"SCHEDULE s @daily q b x":             "-ERR timeout is not an integer or out of range\r\n",
-		"SCHEDULE s @daily q b 0 TTL 0":       "-ERR TTL must be a number > 0\r\n",
-		"SCHEDULE s @every_1.5s q b 0":        "-ERR '@every 1.5s' is no time for a schedule: an interval is a number of whole seconds...",
-		"SCHEDULE s @daily q b 0 CATCHUPP":    "-ERR syntax error: 'CATCHUPP', try SCHEDULE name when ...",
-		"SCHEDULE s @daily q b":               "-ERR wrong number of arguments for 'schedule' command...",
+		"SCHEDULE s 61_*_*_*_* q b 0":               "-ERR '61 * * * *' is no time for a schedule: ...",
+		"SCHEDULE s daily q b 0":                    "-ERR 'daily' is no time for a schedule: ...",
+		"SCHEDULE s 0_0_30_2_* q b 0":               "-ERR '0 0 30 2 *' ...",
+		"SCHEDULE s TZ=Mars/One_@daily q b 0":       "-ERR ...",
+		"SCHEDULE s @daily q b x":                   "-ERR timeout is not an integer or out of range\r\n",
+		"SCHEDULE s @daily q b 0 TTL 0":             "-ERR TTL must be a number > 0\r\n",
+		"SCHEDULE s @every_1.5s q b 0":              "-ERR '@every 1.5s' is no time for a schedule: an interval is a number of whole seconds...",
+		"SCHEDULE s @daily q b 0 CATCHUPP":          "-ERR syntax error: 'CATCHUPP', try SCHEDULE name when ...",
+		"SCHEDULE s @daily q b 0 CATCHUP NOCATCHUP": "-ERR CATCHUP always makes up...",
+		"SCHEDULE s @daily q b":                     "-ERR wrong number of arguments for 'schedule' command...",
 	} {
 		args := strings.Fields(words)
 		for i := range args {

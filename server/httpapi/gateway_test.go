@@ -174,6 +174,16 @@ func TestGatewayUniqueJobs(t *testing.T) {
 	s.must(400, "POST", "/v1/queues/mail/jobs?unique="+strings.Repeat("x", 513), "x")
 }
 
+func TestGatewayCatchUp(t *testing.T) {
+	t.Parallel()
+	s := start(t)
+	for query, want := range map[string][]any{"": {0.0, nil}, "&catchup=true": {1.0, nil}, "&catchup=false": {0.0, 1.0}} {
+		s.must(204, "PUT", "/v1/schedules/s?when=@daily&queue=q"+query, "x")
+		one := s.must(200, "GET", "/v1/schedules/s", "")
+		require.Equal(t, want, []any{field(one, "catchUp"), field(one, "noCatchUp")}, query)
+	}
+}
+
 func TestGatewaySchedules(t *testing.T) {
 	t.Parallel()
 	s := start(t)

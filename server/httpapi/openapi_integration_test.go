@@ -231,7 +231,7 @@ func queueSettings(a *caller) {
 
 func schedules(a *caller) {
 	a.call(200, "previewSchedule", "", "when=*/90+*+*+*+*", nil)
-	a.call(204, "setSchedule", "odd", "when=*/90+*+*+*+*&queue=reports&catchup=true", long)
+	a.call(204, "setSchedule", "odd", "when=*/90+*+*+*+*&queue=reports&catchup=false", long)
 	a.call(200, "runSchedule", "odd", "", nil)
 	a.call(204, "setSchedule", "\xff", "when=@every+1s&queue=r%FF&unique=%FF&group=%FF", "\xff")
 	a.await("getSchedule", "\xff", "skipJob:")

@@ -179,7 +179,7 @@ var routes = []route{
 		nil, false, []int{200, 404, 409}, gateway.runSchedule},
 	{http.MethodPut, "/v1/schedules/{name}", []operation{{id: "setSchedule", request: "scheduledBody", summary: "Add a job at certain times."}},
 		append([]param{{"when", "string", "a cron expression, @daily and the like, or @every with a duration", nil}, {"queue", "string", "where the jobs go", nil},
-			{"catchup", "boolean", "make up for one run if no node was up", nil}}, addParams...),
+			{"catchup", "boolean", "whether one job makes up for missed runs; by default it does unless the next run is nearer", nil}}, addParams...),
 		false, []int{204, 409, 413}, gateway.schedule},
 	{http.MethodDelete, "/v1/schedules/{name}", []operation{{id: "deleteSchedule", summary: "Delete a schedule."}},
 		nil, false, []int{204, 404}, gateway.unschedule},

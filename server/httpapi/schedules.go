@@ -144,6 +144,8 @@ func (g gateway) schedule(w http.ResponseWriter, r *http.Request) {
 		cmd = append(cmd, options...)
 		if catchUp {
 			cmd = append(cmd, []byte("CATCHUP"))
+		} else if p["catchup"] != "" {
+			cmd = append(cmd, []byte("NOCATCHUP"))
 		}
 		_, err = g.callOne(r, cmd)
 	}

@@ -64,6 +64,11 @@ func (n scheduleNode) Suspended() bool {
 	return n.Self.Ending() || n.schedulesSuspended.Load() || n.minoritySince.Load() != 0
 }
 
+func (n scheduleNode) ReachesMajority() bool {
+	v := n.Peers.View()
+	return 2*(1+v.Responsive().Len()) > 1+v.Members().Len()
+}
+
 func (n scheduleNode) Stored(name string) (sc settings.Schedule) {
 	n.Shards.ByQueue([]byte(name)).Read(func(s *store.Shard) { sc = s.ScheduleOf(name) })
 	return sc

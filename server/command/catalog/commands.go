@@ -155,7 +155,7 @@ var Commands = []Command{
 		"WAITJOB id ms-timeout [WITHRESULT]",
 	}},
 	{Name: "schedule", Arity: -6, Flags: Write | DenyOOM, ACL: ACL{Category: "admin"}, Usage: []string{
-		"SCHEDULE name when queue body ms-timeout [option of ADDJOB]... [CATCHUP]",
+		"SCHEDULE name when queue body ms-timeout [option of ADDJOB]... [CATCHUP|NOCATCHUP]",
 	}},
 	{Name: "unschedule", Arity: 2, Flags: Write, ACL: ACL{Category: "admin"}},
 	{Name: "runschedule", Arity: 2, Flags: Write | DenyOOM, ACL: ACL{Category: "admin"}},

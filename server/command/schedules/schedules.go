@@ -24,12 +24,15 @@ import (
 	"github.com/disqo/disqo/store/wire"
 )
 
-// SCHEDULE name when queue body ms-timeout [options of ADDJOB] [CATCHUP]
+// SCHEDULE name when queue body ms-timeout [options of ADDJOB] [CATCHUP|NOCATCHUP]
 func Schedule(s *session.Session, args [][]byte) {
 	sc := schedule.Schedule{Name: string(args[1]), When: string(args[2])}
-	sc.Add, sc.CatchUp = cutCatchUp(args[3:])
 	cfg := s.Config.Get()
-	err := checkSchedule(&sc, cfg, s.Node)
+	var err error
+	sc.Add, sc.CatchUp, err = cutCatchUp(args[3:])
+	if err == nil {
+		err = checkSchedule(&sc, cfg, s.Node)
+	}
 	if err != nil {
 		s.Fail(err)
 		return
@@ -63,20 +66,29 @@ func whenFault(when string, wrong *schedule.WhenError) fault.Reply {
 	return fault.Reply(text)
 }
 
-// cutCatchUp returns the arguments of ADDJOB without the option CATCHUP, and whether that was there.
-func cutCatchUp(args [][]byte) (add [][]byte, found bool) {
+const errBothCatchUps fault.Reply = "ERR CATCHUP always makes up for missed runs, and NOCATCHUP never does: choose one of them"
+
+// cutCatchUp returns the arguments of ADDJOB without the options CATCHUP and NOCATCHUP, and what those ask for.
+func cutCatchUp(args [][]byte) (add [][]byte, catchUp schedule.CatchUp, err error) {
 	add = append(add, args[:3]...)
 	isKey := false // UNIQUE and GROUP are the only options whose value is a text
 	for _, word := range args[3:] {
-		if !isKey && arg.Is(word, "CATCHUP") {
-			found = true
-			continue
+		before := catchUp
+		switch {
+		case !isKey && arg.Is(word, "CATCHUP"):
+			catchUp = schedule.CatchUpAlways
+		case !isKey && arg.Is(word, "NOCATCHUP"):
+			catchUp = schedule.CatchUpNever
+		default:
+			takesKey := arg.Is(word, "UNIQUE") || arg.Is(word, "GROUP")
+			add = append(add, word)
+			isKey = !isKey && takesKey
 		}
-		takesKey := arg.Is(word, "UNIQUE") || arg.Is(word, "GROUP")
-		add = append(add, word)
-		isKey = !isKey && takesKey
+		if before != schedule.CatchUpIfNearer && before != catchUp {
+			return nil, 0, errBothCatchUps
+		}
 	}
-	return add, found
+	return add, catchUp, nil
 }
 
 // QueuesOfSchedule returns the queue that gets the jobs.
@@ -269,7 +281,8 @@ func Schedules(s *session.Session, args [][]byte) {
 // writeSchedule writes a schedule as names and values. Optional fields come last, so that the others keep their positions.
 func writeSchedule(s *session.Session, sc *schedule.Schedule) {
 	r := &s.Reply
-	r.Array(14 + 2*reply.Bit(sc.Warning != "") + 8*reply.Bit(sc.Skips.Count > 0) + 2*reply.Bit(!sc.Skips.Job.IsZero()))
+	noCatchUp := sc.CatchUp == schedule.CatchUpNever
+	r.Array(14 + 2*reply.Bit(noCatchUp) + 2*reply.Bit(sc.Warning != "") + 8*reply.Bit(sc.Skips.Count > 0) + 2*reply.Bit(!sc.Skips.Job.IsZero()))
 	r.BulkString("name")
 	r.BulkString(sc.Name)
 	r.BulkString("when")
@@ -288,7 +301,7 @@ func writeSchedule(s *session.Session, sc *schedule.Schedule) {
 	r.BulkString("runs")
 	r.Int(int64(sc.Runs))
 	r.BulkString("catch-up")
-	r.Int(int64(reply.Bit(sc.CatchUp)))
+	r.Int(int64(reply.Bit(sc.CatchUp == schedule.CatchUpAlways)))
 	r.BulkString("job")
 	r.Array(len(sc.Add))
 	for i, word := range sc.Add {
@@ -315,5 +328,9 @@ func writeSchedule(s *session.Session, sc *schedule.Schedule) {
 	if !sc.Skips.Job.IsZero() {
 		r.BulkString("skip-job")
 		r.BulkString(sc.Skips.Job.String())
+	}
+	if noCatchUp {
+		r.BulkString("no-catch-up")
+		r.Int(1)
 	}
 }

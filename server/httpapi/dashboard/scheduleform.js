@@ -13,12 +13,13 @@ const options = {
   ...jobOptions, for: ['Key taken for, s', '0'], maxlen: ['Skip at length', 'no limit'], replicate: ['Copies', 'default'], sync: ['Copies to wait for', 'default'],
   timeout: ['Wait for copies', '5s'],
 }
-const flags = { catchup: 'Make up for runs missed while the cluster was down', async: 'Do not wait for copies' }
+const catchUps = { '': 'Add one job, unless the next run is nearer', true: 'Always add one job', false: 'Skip them' } // by the value of catchup
 
 // parametersOf converts the options of a stored schedule, which are words of ADDJOB, to query parameters.
 function parametersOf(schedule) {
   const words = [...schedule.options]
-  const parameters = { catchup: Boolean(schedule.catchUp), timeout: `${schedule.timeout}ms` }
+  const parameters = { timeout: `${schedule.timeout}ms` }
+  if (schedule.catchUp || schedule.noCatchUp) parameters.catchup = String(Boolean(schedule.catchUp))
   while (words.length > 0) {
     const name = words.shift().toLowerCase()
     parameters[name] = name === 'async' || words.splice(0, name === 'backoff' ? 2 : 1).join(',')
@@ -65,7 +66,10 @@ function newForm(title, cancel) {
     h('p', { id: 'preview', class: 'muted', role: 'status' }),
     labelled('Body', h('textarea', { id: 'schedule-body', name: 'body', rows: 4, spellcheck: 'false' })),
     checkbox('schedule', 'base64', 'The body is given in base64'),
-    h('details', null, h('summary', null, 'Options'), optionFields('schedule', options), Object.entries(flags).map(([name, label]) => checkbox('schedule', name, label))),
+    h('details', null, h('summary', null, 'Options'), optionFields('schedule', options),
+      labelled('Runs missed while the cluster was down',
+        h('select', { id: 'schedule-catchup', name: 'catchup' }, Object.entries(catchUps).map(([value, label]) => h('option', { value }, label)))),
+      checkbox('schedule', 'async', 'Do not wait for copies')),
     h('p', { class: 'problem', role: 'alert', hidden: true }),
     h('p', { class: 'buttons' }, button('Cancel', cancel), h('button', { class: 'primary' }, 'Save')))
 }
@@ -83,7 +87,7 @@ function fillIn(form, schedule) {
     stored.set(name, { shown: field?.value, escaped: escaped[name] ?? key(String(value)) })
   }
   form.elements.name.readOnly = true
-  form.querySelector('details').open = schedule.options.length > 0 || values.catchup
+  form.querySelector('details').open = schedule.options.length > 0 || 'catchup' in values
   return stored
 }
 
@@ -104,7 +108,7 @@ async function save(form, schedule, stored) {
     return stored.has(name) && stored.get(name).shown === field?.value ? stored.get(name).escaped : key(typedIn(field))
   }
   const path = `/v1/schedules/${valueOf('name')}`
-  const names = new Set(['when', 'queue', ...Object.keys(options), ...Object.keys(flags), ...Object.keys(schedule ? parametersOf(schedule) : {})])
+  const names = new Set(['when', 'queue', 'catchup', 'async', ...Object.keys(options), ...Object.keys(schedule ? parametersOf(schedule) : {})])
   const query = [...names].filter((name) => valueOf(name) !== '').map((name) => `${key(name)}=${valueOf(name)}`).join('&')
   const body = bodyOf(form, schedule, stored)
   if (!schedule) await refuseExisting(path, 'A schedule with this name exists. Choose another name, or edit that schedule.')

@@ -86,7 +86,7 @@ export function schedules() {
     cut(r.link, s.queue)
     attr(r.link, 'href', `#/queue/${queueKey(s)}`)
     cut(r.body, s.body === '' ? '""' : s.body)
-    cut(r.options, [...s.options, ...(s.catchUp ? ['CATCHUP'] : [])].join(' '))
+    cut(r.options, [...s.options, ...(s.catchUp ? ['CATCHUP'] : []), ...(s.noCatchUp ? ['NOCATCHUP'] : [])].join(' '))
     text(cells.next, s.next === 0 ? 'never' : time(s.next * 1000))
     text(cells.last, s.last === 0 ? '–' : time(s.last * 1000))
     text(cells.runs, count(s.runs))

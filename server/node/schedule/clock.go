@@ -4,10 +4,11 @@ import "github.com/disqo/disqo/store/unit"
 
 // Times in milliseconds.
 const (
-	startDelay      = 3000   // after its start, a node first learns from its peers what has run
-	minStall        = 1000   // a process that did not run for longer has stalled; otherwise it was only busy
-	clockCheckEvery = 60_000 // how often, at least, the node checks whether somebody has set the system's clock
-	clockSlack      = 500    // a smaller change of that clock is ignored
+	startDelay      = 3000    // after its start, a node first learns from its peers what has run
+	minStall        = 1000    // a process that did not run for longer has stalled; otherwise it was only busy
+	clockCheckEvery = 60_000  // how often, at least, the node checks whether somebody has set the system's clock
+	majorityWait    = 600_000 // how long a node without a majority waits before it makes up for missed runs
+	clockSlack      = 500     // a smaller change of that clock is ignored
 )
 
 // resume is called at the start and after a stall. With awaitPeers, the node first learns from its peers what has run:

@@ -11,11 +11,21 @@ import (
 	"github.com/disqo/disqo/store/wire"
 )
 
+// CatchUp says whether a schedule adds one job for the runs that it has missed because no node was up.
+type CatchUp uint8
+
+// The values of CatchUp.
+const (
+	CatchUpIfNearer CatchUp = iota // it does, unless its next run is nearer than the last missed one
+	CatchUpAlways
+	CatchUpNever
+)
+
 // Schedule adds a job at certain times.
 type Schedule struct {
 	Name    string
-	When    string   // a cron expression
-	CatchUp bool     // a run that was missed because no node was up happens afterwards, once
+	When    string // a cron expression
+	CatchUp CatchUp
 	Add     [][]byte // the arguments of ADDJOB; empty if this node cannot read them
 
 	// List sets these, and Set ignores them.
@@ -106,6 +116,7 @@ func (s *Scheduler) setText(st Store, name, text string, times *cron.Times, guar
 		}
 		keepProgress := sameTimes(was.times, times)
 		wall := s.node.SystemTime()
+		skips := s.skipsOf(name, wall)
 		room := true
 		err = st.Update(name, len(text), deletes, func(t Table, now unit.Millis, fx *model.Effects) {
 			stored := t.ScheduleOf(name)
@@ -114,6 +125,9 @@ func (s *Scheduler) setText(st Store, name, text string, times *cron.Times, guar
 			switch {
 			case !done:
 			case keepProgress && !planted.Is(planted.ResetSchedule):
+				if text != old { // another CatchUp must not bring back the runs that were skipped
+					stored.Skips = stored.Skips.Later(skips)
+				}
 				stored.Text = text
 				stored.At = at
 				t.AmendSchedule(stored, fx)

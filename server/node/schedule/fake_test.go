@@ -23,6 +23,7 @@ type fakeNode struct {
 	rank   int
 	peers  int
 	ending bool
+	cutOff bool // it reaches no majority
 
 	table   map[string]settings.Schedule
 	logErr  error       // Update and AbandonJob return it
@@ -79,6 +80,17 @@ func (n *fakeNode) declare(name, when, queue, body string) {
 	require.NoError(n.t, n.Set(n, &Schedule{Name: name, When: when, Add: [][]byte{[]byte(queue), []byte(body)}}, nil))
 }
 
+// declareCatchUp declares the schedule "s".
+func (n *fakeNode) declareCatchUp(when string, catchUp CatchUp) {
+	require.NoError(n.t, n.Set(n, &Schedule{Name: "s", When: when, CatchUp: catchUp, Add: [][]byte{[]byte("q"), []byte("b")}}, nil))
+}
+
+// restartAfter starts the scheduler again after a downtime.
+func (n *fakeNode) restartAfter(down time.Duration) {
+	n.now += unit.Millis(down.Milliseconds())
+	n.start(n.peers > 0)
+}
+
 // receive stores a schedule that another node has sent.
 func (n *fakeNode) receive(sc settings.Schedule) {
 	n.table[sc.Name] = sc
@@ -114,6 +126,7 @@ func (n *fakeNode) SystemTime() unit.Millis              { return n.now + unit.M
 func (n *fakeNode) WakeAt(due unit.Millis)               { require.Equal(n.t, n.Due(), due) }
 func (n *fakeNode) Rank(_, _ string, _ Order) int        { return n.rank }
 func (n *fakeNode) Size() int                            { return 1 + n.peers }
+func (n *fakeNode) ReachesMajority() bool                { return !n.cutOff }
 func (n *fakeNode) CauseOf(error) wire.SkipCause         { return wire.SkipPause }
 func (n *fakeNode) Suspended() bool                      { return n.ending }
 func (n *fakeNode) Stored(name string) settings.Schedule { return n.ScheduleOf(name) }

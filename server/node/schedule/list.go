@@ -54,17 +54,21 @@ func (s *Scheduler) List(after string, count int, visible func(queue string) boo
 
 // Get returns the schedule with a name as List does, or nil.
 func (s *Scheduler) Get(name string) *Schedule {
-	s.mu.Lock()
-	e, ok := s.byName.Get(name)
-	var found state
-	if ok {
-		found = e.state
-	}
-	s.mu.Unlock()
+	st, ok := s.stateOf(name)
 	if !ok {
 		return nil
 	}
-	return s.describe(&found)
+	return s.describe(&st)
+}
+
+func (s *Scheduler) stateOf(name string) (st state, ok bool) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	e, ok := s.byName.Get(name)
+	if ok {
+		st = e.state
+	}
+	return st, ok
 }
 
 // Has reports whether there is a schedule with a name.
@@ -72,7 +76,7 @@ func (s *Scheduler) Has(name string) bool { return s.node.Stored(name).Text != "
 
 func (s *Scheduler) describe(st *state) *Schedule {
 	text, _ := decode(st.Text) // the warning has the error
-	out := &Schedule{Name: st.Name, When: cmp.Or(text.Cron, text.When), CatchUp: text.CatchUp, Add: text.Add, Runs: st.Runs}
+	out := &Schedule{Name: st.Name, When: cmp.Or(text.Cron, text.When), CatchUp: text.catchUp(), Add: text.Add, Runs: st.Runs}
 	if st.next != never {
 		out.Next = time.UnixMilli(int64(st.next))
 	}

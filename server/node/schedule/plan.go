@@ -9,6 +9,7 @@ import (
 	"github.com/disqo/disqo/store/planted"
 	"github.com/disqo/disqo/store/settings"
 	"github.com/disqo/disqo/store/unit"
+	"github.com/disqo/disqo/store/wire"
 )
 
 // missedAfter is in milliseconds. A run is missed if the node was not up until so long after it.
@@ -142,13 +143,25 @@ func (s *Scheduler) plan(e *entry, wall, awake unit.Millis) {
 		from = wall
 	}
 	next := e.after(from, from)
-	if next < awake-missedAfter && !e.catchUp {
+	if skipped := e.Skips.At; e.Skips.Cause == wire.SkipMissed && next <= skipped && skipped <= wall {
+		next = e.after(from, skipped) // a run that is stored as missed stays so
+	}
+	if next < awake-missedAfter && !e.catchesUp(next, awake) {
 		next = e.after(from, awake)
 	}
 	e.next = next
 	e.failures = 0
 	e.failure = nil
 	s.queue.put(e, next)
+}
+
+// catchesUp reports whether one job makes up for the runs that were missed from first until awake.
+func (st *state) catchesUp(first, awake unit.Millis) bool {
+	if st.catchUp != CatchUpIfNearer {
+		return st.catchUp == CatchUpAlways
+	}
+	last := unit.Millis(st.times.Last(time.UnixMilli(int64(first)), time.UnixMilli(int64(awake))).UnixMilli())
+	return awake-last <= st.after(first, awake)-awake
 }
 
 // after returns the first time after t for a schedule that ran at last, never if there is none.

@@ -59,7 +59,7 @@ func TestScheduleWithAWrongClock(t *testing.T) {
 	often.pass(30 * time.Minute)
 	often.ahead = 0
 	often.pass(30 * time.Minute)
-	require.Equal(t, []string{"May 1 01:40", "May 1 03:00", "May 1 02:20", "May 1 02:40"}, often.runTimes("UTC", dayAndTime))
+	require.Equal(t, []string{"May 1 01:40", "May 1 02:46", "May 1 03:00", "May 1 02:20", "May 1 02:40"}, often.runTimes("UTC", dayAndTime))
 
 	daily := newNode(t, "2026-05-01 01:30", "UTC")
 	daily.ahead = time.Hour.Milliseconds()
@@ -85,17 +85,89 @@ func TestScheduleAfterAStartWithAWrongClock(t *testing.T) {
 // After a long stop, a missed run is made up for once, or not at all. There is never a burst.
 func TestMissedRuns(t *testing.T) {
 	t.Parallel()
-	for catchUp, want := range map[bool][]string{
-		false: {"May 1 01:00", "May 1 05:00"},
-		true:  {"May 1 01:00", "May 1 04:30", "May 1 05:00"},
+	for name, test := range map[string]struct {
+		catchUp CatchUp
+		down    time.Duration
+		want    []string
+		skipped uint32
+	}{
+		"the missed run is nearer": {CatchUpIfNearer, 155 * time.Minute, []string{"01:00", "04:05", "05:00"}, 2},
+		"both are as near":         {CatchUpIfNearer, 180 * time.Minute, []string{"01:00", "04:30", "05:00"}, 2},
+		"the next run is nearer":   {CatchUpIfNearer, 181 * time.Minute, []string{"01:00", "05:00"}, 3},
+		"always":                   {CatchUpAlways, 205 * time.Minute, []string{"01:00", "04:55", "05:00"}, 2},
+		"never":                    {CatchUpNever, 155 * time.Minute, []string{"01:00", "05:00"}, 3},
 	} {
 		n := newNode(t, "2026-05-01 00:30", "UTC")
-		require.NoError(t, n.Set(n, &Schedule{Name: "s", When: "@hourly", CatchUp: catchUp, Add: [][]byte{[]byte("q"), []byte("b")}}, nil))
+		n.declareCatchUp("TZ=UTC @hourly", test.catchUp)
 		n.pass(time.Hour)
-		n.now += unit.Millis(3 * time.Hour.Milliseconds()) // the node is down
-		n.start(false)
-		n.pass(time.Hour)
-		require.Equal(t, want, n.runTimes("UTC", dayAndTime))
+		n.restartAfter(test.down)
+		n.declareCatchUp("TZ=UTC @hourly", test.catchUp) // as a program does at its start
+		n.pass(time.Second)
+		n.restartAfter(2 * time.Minute)
+		n.pass(time.Hour - 5*time.Minute)
+		require.Equal(t, test.want, n.runTimes("UTC", "15:04"), name)
+		require.Equal(t, []any{test.catchUp, test.skipped}, []any{n.listed()[0].CatchUp, n.listed()[0].Skips.Count}, name)
+	}
+}
+
+func TestStoredCatchUp(t *testing.T) {
+	t.Parallel()
+	for option, want := range map[string]CatchUp{``: CatchUpIfNearer, `"catchUp":true,`: CatchUpAlways, `"noCatchUp":true,`: CatchUpNever} {
+		n := newMayNode(t)
+		n.receive(settings.Schedule{Name: "s", Text: `{"when":"@every 1h",` + option + `"add":["cQ==","Yg=="]}`, Ran: n.now})
+		require.Equal(t, want, n.listed()[0].CatchUp)
+		n.declareCatchUp("@every 1h", want)
+		require.Contains(t, n.Stored("s").Text, `"@every 1h",`+option+`"add"`)
+	}
+}
+
+// A declaration adds no job for an earlier time, whatever it changes, and neither does a restart after it.
+func TestDeclarationDoesNotCatchUp(t *testing.T) {
+	t.Parallel()
+	for _, when := range []string{"TZ=UTC 0 3 * * *", "TZ=UTC 5 3 * * *"} {
+		for _, catchUp := range []CatchUp{CatchUpIfNearer, CatchUpAlways} {
+			n := newMayNode(t)
+			n.declareCatchUp("TZ=UTC 0 3 * * *", CatchUpNever)
+			n.restartAfter(4 * time.Hour)
+			n.declareCatchUp(when, catchUp)
+			n.pass(time.Minute)
+			n.restartAfter(time.Hour)
+			n.pass(24 * time.Hour)
+			require.Equal(t, []string{"May 2 03"}, n.runTimes("UTC", "Jan 2 15"), when)
+		}
+	}
+}
+
+// The first node that returns cannot know whether the others have made a run while it was down.
+func TestCatchUpWaitsForAMajority(t *testing.T) {
+	t.Parallel()
+	returnAlone := func(when string) *fakeNode {
+		n := newMayNode(t)
+		n.peers = 2
+		n.declare("s", when, "q", "b")
+		n.cutOff = true
+		n.restartAfter(4 * time.Hour)
+		n.pass(time.Minute)
+		return n
+	}
+	for othersRan, jobs := range map[bool]int{true: 0, false: 1} {
+		n := returnAlone("TZ=UTC 0 3 * * *")
+		n.cutOff = false
+		n.pass(2 * time.Second)
+		require.Empty(t, n.jobs)
+		if othersRan {
+			ran := n.Stored("s")
+			ran.Ran += unit.Millis(3 * time.Hour.Milliseconds())
+			ran.Runs = 1
+			n.receive(ran)
+		}
+		n.pass(4 * time.Second)
+		require.Len(t, n.jobs, jobs)
+	}
+	for when, want := range map[string]string{"TZ=UTC 0 3 * * *": "04:10", "@every 8m": "04:08"} {
+		n := returnAlone(when)
+		n.pass(10 * time.Minute)
+		require.Equal(t, []string{want}, n.runTimes("UTC", "15:04"), "the others stay away")
 	}
 }
 
@@ -104,5 +176,6 @@ func TestMissedRunKeepsTheInterval(t *testing.T) {
 	t.Parallel()
 	n := newMayNode(t)
 	n.receive(settings.Schedule{Name: "s", Text: `{"when":"@every 24h","add":["cQ==","Yg=="]}`, Ran: n.now - unit.Millis(30*time.Hour.Milliseconds())})
-	require.Equal(t, int64(n.now+unit.Millis(18*time.Hour.Milliseconds())), n.listed()[0].Next.UnixMilli())
+	n.pass(time.Second)
+	require.Equal(t, int64(n.now-1000+unit.Millis(18*time.Hour.Milliseconds())), n.listed()[0].Next.UnixMilli())
 }

@@ -84,7 +84,7 @@ func (s *Scheduler) takeDueRun() *run {
 	e := s.queue[0]
 	// The nodes also take turns for a run that became due while they waited for their peers.
 	delay := unit.Millis(s.node.Rank(e.Name, e.queue, e.order)) * failoverStep
-	turn := max(e.next, s.notBefore-now+wall) + delay
+	turn := max(e.next, s.notBefore-now+wall, s.catchUpTime(e, wall)) + delay
 	switch {
 	case s.node.Suspended(): // the job might be left half added
 		s.queue.put(e, wall+failoverStep)
@@ -102,6 +102,19 @@ func (s *Scheduler) takeDueRun() *run {
 	e.run = r
 	s.running = append(s.running, r)
 	return r
+}
+
+// catchUpTime returns the earliest time for making up for missed runs, or 0 if the next run is no missed one. Other nodes may have made
+// those runs while this one was down, and their keys are free again. So it waits until it has heard from a majority, but not beyond the
+// next regular run. The caller holds the mutex.
+func (s *Scheduler) catchUpTime(e *entry, wall unit.Millis) unit.Millis {
+	if e.next >= s.awake-missedAfter {
+		return 0
+	}
+	if !s.node.ReachesMajority() {
+		s.informedAt = wall + failoverStep + startDelay // takeDueRun looks again within failoverStep
+	}
+	return min(s.informedAt, s.awake+majorityWait, e.after(e.next, s.awake))
 }
 
 // start adds the job.

@@ -65,6 +65,8 @@ type Node interface {
 	Rank(name, queue string, order Order) int
 	// Size returns the number of nodes in the cluster.
 	Size() int
+	// ReachesMajority reports whether this node and the peers that answer are more than half of the cluster.
+	ReachesMajority() bool
 	// CauseOf classifies an error of AddJob or of its Adder.
 	CauseOf(err error) wire.SkipCause
 	// Suspended reports whether the node must start no run: its process is about to end, or it cannot work.
@@ -107,6 +109,8 @@ type Scheduler struct {
 	notBefore unit.Millis // when this node may start the first run, by the node's clock
 	awake     unit.Millis // since when the node runs without a stall, and nobody has set the system's clock
 	ahead     unit.Millis // by how much the system's clock was ahead of the node's then
+
+	informedAt unit.Millis // when a majority has had the time to tell this node what has run; see catchUpTime
 }
 
 // New returns a Scheduler without schedules.

@@ -115,6 +115,15 @@ func (st *state) withMissed(skips wire.Skips, next, wall unit.Millis) wire.Skips
 	return st.withSkipped(skips, gap{first: st.after(st.Ran, st.Ran), end: min(next, wall), cause: wire.SkipMissed}, wall)
 }
 
+// skipsOf returns the skipped runs of a schedule, including the missed ones that are not stored yet.
+func (s *Scheduler) skipsOf(name string, wall unit.Millis) wire.Skips {
+	st, ok := s.stateOf(name)
+	if !ok {
+		return wire.Skips{}
+	}
+	return st.withMissed(st.Skips, st.next, wall)
+}
+
 // withSkipped adds those runs of a gap that are not counted yet.
 func (st *state) withSkipped(skips wire.Skips, g gap, wall unit.Millis) wire.Skips {
 	if clockWasSetBack := skips.At > wall; g.first <= skips.At && !clockWasSetBack {

@@ -46,7 +46,7 @@ func TestMissedRunsShowAtOnce(t *testing.T) {
 	t.Parallel()
 	for when, missed := range map[string]uint32{"TZ=UTC 0 3 * * *": 30, "@every 7m": 6171, "TZ=UTC */10 * * * *": 4320} {
 		n := newMayNode(t)
-		n.declare("s", when, "q", "b")
+		n.declareCatchUp(when, CatchUpNever)
 		n.now += unit.Millis((30*24*time.Hour + 2*time.Minute).Milliseconds())
 		n.start(false)
 		skips := n.listed()[0].Skips

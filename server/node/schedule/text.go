@@ -16,8 +16,19 @@ import (
 // storedText is the text of a schedule in the store, as JSON. Version 0.2 reads it too, without Cron.
 type storedText struct {
 	storedWhen
-	CatchUp bool     `json:"catchUp,omitempty"`
-	Add     [][]byte `json:"add"`
+	CatchUp   bool     `json:"catchUp,omitempty"`
+	NoCatchUp bool     `json:"noCatchUp,omitempty"` // version 0.7 ignores it, and skips missed runs anyway
+	Add       [][]byte `json:"add"`
+}
+
+func (t storedText) catchUp() CatchUp {
+	switch {
+	case t.CatchUp:
+		return CatchUpAlways
+	case t.NoCatchUp:
+		return CatchUpNever
+	}
+	return CatchUpIfNearer
 }
 
 // storedWhen says when a schedule runs.
@@ -66,7 +77,7 @@ func encode(s *Schedule, times *cron.Times) (string, error) {
 		when.Zone = zone.Name
 		when.UnknownZone = zone.Unknown
 	}
-	text, err := json.Marshal(storedText{when, s.CatchUp, s.Add})
+	text, err := json.Marshal(storedText{when, s.CatchUp == CatchUpAlways, s.CatchUp == CatchUpNever, s.Add})
 	if err != nil || len(text) > model.MaxSchedule {
 		return "", ErrTooLong
 	}
@@ -87,7 +98,7 @@ func decode(text string) (t storedText, err error) {
 type parsed struct {
 	times   *cron.Times // nil: this node cannot read the schedule
 	queue   string      // "" if that is not known
-	catchUp bool
+	catchUp CatchUp
 	order   Order
 }
 
@@ -109,7 +120,7 @@ func (c *timesCache) parse(text string) (p parsed, err error) {
 		return p, err
 	}
 	p.queue = string(t.Add[0])
-	p.catchUp = t.CatchUp
+	p.catchUp = t.catchUp()
 	options := t.Add[min(3, len(t.Add)):]
 	if slices.ContainsFunc(options, func(word []byte) bool { return bytes.EqualFold(word, []byte("MAXLEN")) }) {
 		p.order = LeaderFirst // a key with that name does no harm

@@ -208,6 +208,13 @@ func TestEditSchedule(t *testing.T) {
 		require.Equal(t, before[:3], after[:3])
 		require.Equal(t, optionsOf(before), optionsOf(after))
 	}
+
+	for _, test := range [][2]string{{"false", "NOCATCHUP"}, {"", ""}, {"true", "CATCHUP"}} {
+		b.click("Edit…")
+		b.set("#schedule-catchup", test[0])
+		b.click("Save")
+		b.until(fmt.Sprintf(`(document.querySelector('tbody').innerText.match(/\w*CATCHUP/)?.[0] ?? '') === %q && !document.querySelector('dialog')`, test[1]))
+	}
 }
 
 // optionsOf returns the values of a job's options by name. Their order and case do not matter.

@@ -23,12 +23,14 @@ func restoreLater(t *testing.T, source *servertest.Manual, ahead time.Duration) 
 }
 
 func TestSchedulesKeepTheirDueTimes(t *testing.T) {
-	for _, outage := range []time.Duration{35 * time.Second, day + 5*time.Second} {
+	for _, outage := range []time.Duration{35 * time.Second, day + 5*time.Minute + 5*time.Second} {
 		source := servertest.StartManual(t)
 		from := source.Dial(t)
 		from.Do("SCHEDULE", "weekly", "@every 1w", "reports", "x", "0")
 		from.Do("SCHEDULE", "often", "@every 10s", "q", "x", "0", "CATCHUP")
+		from.Do("SCHEDULE", "skipping", "@every 1d", "q", "x", "0", "NOCATCHUP")
 		advance, c := restoreLater(t, source, outage)
+		require.Contains(t, c.Do("SCHEDULES", "NAME", "skipping"), "no-catch-up")
 		require.Equal(t, from.Do("SCHEDULES", "NAME", "weekly"), c.Do("SCHEDULES", "NAME", "weekly"))
 		advance(time.Second)
 		servertest.Until(t, "one run makes up for all", time.Minute, func() bool { return c.Do("QLEN", "q") == ":1\r\n" })
