@@ -81,20 +81,6 @@ func TestNoEvictOfAWorkerIsAnsweredAndLogged(t *testing.T) {
 	require.Equal(t, 1, strings.Count(srv.Log.String(), "NO-EVICT"))
 }
 
-func TestSchedulesOfOldProgramsAreLogged(t *testing.T) {
-	t.Parallel()
-	srv := servertest.Start(t)
-	c := srv.Dial(t)
-	for name, when := range map[string]string{"first-monday": "0 9 1-7 * MON", "stray-comma": "0 9 * * 1,"} {
-		require.Equal(t, ok, c.Do("SCHEDULE", name, when, "q", "x", "0"))
-		require.Contains(t, c.Do("SCHEDULES", "NAME", name), "version 0.2")
-		require.Contains(t, srv.Log.String(), "schedule="+name)
-	}
-	require.Equal(t, ok+"*0\r\n:0\r\n", c.Do("SELECT", "1")+c.Do("SCHEDULES")+c.Do("UNSCHEDULE", "first-monday"))
-	require.Contains(t, srv.Log.String(), `request="SCHEDULES after SELECT"`)
-	require.Contains(t, srv.Log.String(), `request="UNSCHEDULE after SELECT"`)
-}
-
 func TestPopsTakeLongNames(t *testing.T) {
 	t.Parallel()
 	c := servertest.Start(t).Dial(t)

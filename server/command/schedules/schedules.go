@@ -171,20 +171,11 @@ func Unschedule(s *session.Session, args [][]byte) {
 		}
 		return mayChange(s, name, queue)
 	}, &s.Logged)
-	if errors.Is(err, errOtherDatabase) { // for this client, there is no such schedule
-		warnOfOtherDatabase(s, "UNSCHEDULE")
-	} else if err != nil {
+	if err != nil && !errors.Is(err, errOtherDatabase) { // for this client, there is no such schedule
 		s.Fail(err)
 		return
 	}
 	s.Reply.Int(int64(reply.Bit(ok)))
-}
-
-// warnOfOtherDatabase logs that a command has passed over a schedule which it reached in version 0.2.
-func warnOfOtherDatabase(s *session.Session, command string) {
-	s.Hourly(command+" after SELECT").Warn("a request means something else than in version 0.2; check the program that sent it",
-		"request", command+" after SELECT",
-		"now", "it leaves out the schedules of other databases; database 0 reaches all", "client", s.Client.Addr)
 }
 
 // runTimeout is how long RUNSCHEDULE waits for the copies of its job, in milliseconds. A run on time waits as long.
@@ -258,16 +249,7 @@ func Schedules(s *session.Session, args [][]byte) {
 			return
 		}
 	}
-	elsewhere := false
-	list, n, err := s.Node.Scheduler.List(after, count, func(queue string) bool {
-		if !s.Access.Sees(queue) && maySeeSchedule(u, queue) {
-			elsewhere = true
-		}
-		return visible(queue)
-	})
-	if elsewhere {
-		warnOfOtherDatabase(s, "SCHEDULES")
-	}
+	list, n, err := s.Node.Scheduler.List(after, count, visible)
 	if err != nil {
 		s.Fail(err)
 		return

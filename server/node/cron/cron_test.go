@@ -57,7 +57,7 @@ func TestTimes(t *testing.T) {
 	}
 }
 
-// What people type, with its plainest form. Version 0.2 gets a form that means the same to it.
+// What people type, with its plainest form.
 func TestSpellings(t *testing.T) {
 	t.Parallel()
 	for want, list := range map[string][]string{
@@ -78,14 +78,10 @@ func TestSpellings(t *testing.T) {
 	} {
 		for _, text := range list {
 			w := parse(t, text)
-			require.Equal(t, want, w.spell(false), text)
-			require.True(t, w.Warning() == "" || w.earlier != nil, text)
-			old, err := ParseLegacy(w.Legacy(text))
-			require.NoError(t, err, text)
-			require.True(t, old.Equal(w), text)
+			require.Equal(t, want, w.spell(), text)
+			require.Empty(t, w.Warning(), text)
 		}
 	}
-	require.Contains(t, parse(t, "*/90 * * * *").Warning(), "@every")
 }
 
 func TestZoneAtTheEnd(t *testing.T) {
@@ -109,7 +105,7 @@ func TestZoneAtTheEnd(t *testing.T) {
 	}
 }
 
-// What is no valid crontab is refused, or gets the reason as a warning if version 0.2 took it.
+// What is no valid crontab is refused.
 func TestRefusals(t *testing.T) {
 	t.Parallel()
 	for want, list := range map[string][]string{
@@ -134,12 +130,8 @@ func TestRefusals(t *testing.T) {
 		"may have 1024":        {strings.Repeat("1,", 600) + "1 * * * *"},
 	} {
 		for _, text := range list {
-			w, err := Parse(text)
-			if _, errOld := parseLegacy(text); errOld == nil && err == nil {
-				require.Contains(t, w.Warning(), want, text)
-			} else {
-				require.ErrorContains(t, err, want, text)
-			}
+			_, err := Parse(text)
+			require.ErrorContains(t, err, want, text)
 		}
 	}
 }
@@ -161,33 +153,18 @@ func TestLegacy(t *testing.T) {
 	}
 	w, _ := ParseLegacy("TZ=UTC 30 4 28 * 2")
 	require.Equal(t, "Tue Jul 28 04:30", runs(t, w, "2026-05-20 00:00", 1))
-	require.Equal(t, "30 4 * * 2", parse(t, "30 4 28 * 2").Legacy("30 4 28 * 2"))
 }
 
-// What programs for version 0.2 declare is accepted. It has a warning if its meaning has changed, or is not that of a crontab.
-func TestExpressionsOfOldPrograms(t *testing.T) {
+func TestWarnings(t *testing.T) {
 	t.Parallel()
-	for _, test := range []struct{ text, means, warning string }{
-		{"0 9 1-7 * MON", "0 9 1-7 * 1", "one field of days is enough; version 0.2 read it as '0 9 1-7 * 1', where both"},
-		{"0 9 1-31 * 2", "0 9 * * *", "version 0.2 read it as '0 9 * * 2'"},
-		{"0 9, 17 * * *", "0 9,17 * * *", "version 0.2 read it as '9 17 * * *'"},
-		{"0 1,,2 * * *", "0 1-2 * * *", "next to a comma"},
-		{"0 9 * * 1,", "0 9 * * 1", "next to a comma"},
-		{"0 *-5 * * *", "0 * * * *", "is no hour"},
-		{"? 0 12 * * *", "* 0 12 * * *", "? is only for"},
-		{"@every 1M", "@every 1m0s", "months or minutes"},
-		{"0 9 1-7 * Monday", "0 9 1-7 * 1", ""},
-		{"0 9 * * MON#1", "0 9 * * 1#1", ""},
-		{"0 0 */2 * MON", "0 0 1,3,5,7,9,11,13,15,17,19,21,23,25,27,29,31 * 1", ""},
+	for text, warning := range map[string]string{
+		"*/90 * * * *":     "@every",
+		"0 9 1-7 * MON":    "'0 9 1-7 * 1', where one field of days is enough",
+		"0 9 1-7 * Monday": "", "0 9 * * MON#1": "", "0 0 */2 * MON": "", "0 9, 17 * * *": "",
 	} {
-		w := parse(t, test.text)
-		require.Equal(t, test.means, w.spell(false), test.text)
-		require.Contains(t, w.Warning(), test.warning, test.text)
-		require.Equal(t, test.warning == "", w.Warning() == "", test.text)
-	}
-	for _, text := range []string{"@every 1.5s", "TZ=UTC @every 1.5s", "TZ=UTC TZ=UTC @daily"} {
-		_, err := Parse(text)
-		require.Error(t, err, "no version accepts %s", text)
+		w := parse(t, text)
+		require.Contains(t, w.Warning(), warning, text)
+		require.Equal(t, warning == "", w.Warning() == "", text)
 	}
 }
 
@@ -234,7 +211,7 @@ func randomField(rnd *rand.Rand, low, high int, names []string) (text string, va
 	return strings.Join(items, ","), values
 }
 
-// Random lines run when a search by the rules of crontab(5) says so. Version 0.2 runs them at no other time.
+// Random lines run when a search by the rules of crontab(5) says so.
 func TestRandomLines(t *testing.T) {
 	t.Parallel()
 	for seed := range uint64(2000) {
@@ -266,15 +243,10 @@ func TestRandomLines(t *testing.T) {
 		about := fmt.Sprintf("seed %d: %s", seed, text)
 		w := parse(t, text)
 		require.Equal(t, want, w.Next(from, from), about)
-		old, err := ParseLegacy(w.Legacy(text))
-		require.NoError(t, err, about)
-		if next := old.Next(from, from); !next.IsZero() {
-			require.Equal(t, next, w.Next(from, next.Add(-time.Second)), about)
-		}
 	}
 }
 
-// Whatever is accepted has a form for version 0.2, and times that move forward.
+// Whatever is accepted has times that move forward.
 func FuzzParse(f *testing.F) {
 	for _, text := range []string{"30 4 28 * tue", "TZ=utc 0 22-2/3, 7 L,3W * 5L", "@every 1.5d 2s", "'@daily'", "*/90 * * ? * 1#2", "@daily utc"} {
 		f.Add(text)
@@ -285,9 +257,6 @@ func FuzzParse(f *testing.F) {
 		if err != nil {
 			return
 		}
-		old, err := ParseLegacy(w.Legacy(text))
-		require.NoError(t, err)
-		require.True(t, w.eitherDay() || old.Equal(w))
 		from := time.Unix(1_800_000_000, 5e8)
 		next := w.Next(from, from)
 		require.True(t, next.IsZero() || next.After(from))

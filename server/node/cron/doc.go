@@ -11,5 +11,6 @@
 //	interval.go  the duration after @every
 //	zones.go     time zones by name
 //	local.go     the time zone of a node, in a form that other nodes can load
-//	legacy.go    how version 0.2 reads an expression, and how to write one for it
+//	spell.go     the plainest expression for a meaning
+//	legacy.go    how to read the expressions that earlier versions have stored
 package cron

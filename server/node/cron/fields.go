@@ -60,7 +60,7 @@ func parseLine(text string, zone *time.Location) (*Times, error) {
 		return nil, fmt.Errorf("a line has 5 fields (minute, hour, day of the month, month, day of the week), "+
 			"or 6 with the seconds first, and no year or command; this one has %d", len(typed))
 	}
-	w := &Times{}
+	w := &Times{fullDay: strings.Contains(strings.ToLower(line[weekday]), "day")}
 	spelled := make([]string, len(line))
 	for at, text := range line {
 		var err error

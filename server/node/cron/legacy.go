@@ -3,8 +3,6 @@ package cron
 import (
 	"errors"
 	"fmt"
-	"math/bits"
-	"strconv"
 	"strings"
 	"time"
 
@@ -12,7 +10,7 @@ import (
 )
 
 // Version 0.2 stored expressions that mean something else to Parse: it needs both fields of days to match, and each blank
-// ends a field. Its programs still declare them. Later versions store a schedule in its form if that has the same meaning.
+// ends a field. Versions up to 0.7 stored a schedule in its form if that had the same meaning.
 
 var legacyParser = gocron.MustNewParser(gocron.SecondOptional | gocron.Minute | gocron.Hour | gocron.Dom | gocron.Month | gocron.Dow |
 	gocron.Descriptor | gocron.Extended)
@@ -71,64 +69,4 @@ func parseLegacy(text string) (*Times, error) {
 
 func hasZone(text string) bool {
 	return strings.HasPrefix(text, "TZ=") || strings.HasPrefix(text, "CRON_TZ=")
-}
-
-// Legacy returns the expression for version 0.2. typed is what Parse has read: it is the result if that version
-// understands it. Version 0.2 cannot run on a day of the month or a day of the week. It gets the days of the week then, so
-// it leaves runs out but makes no wrong one.
-func (w *Times) Legacy(typed string) string {
-	if old, err := parseLegacy(typed); err == nil && old.Equal(w) {
-		return typed
-	}
-	return w.spell(w.eitherDay())
-}
-
-// spell writes the times in the plainest way. With anyDay, it leaves out the days of the month.
-func (w *Times) spell(anyDay bool) string {
-	c := w.calendar
-	switch {
-	case w.aligned:
-		return "@every_aligned " + w.every.String()
-	case c == nil:
-		return "@every " + w.every.String()
-	}
-	var items [len(fields)][]string
-	for _, d := range c.DomConstraints {
-		n := strconv.Itoa(d.N)
-		items[day] = append(items[day], [...]string{
-			gocron.DomLast: "L", gocron.DomLastOffset: "L-" + n, gocron.DomLastWeekday: "LW", gocron.DomNearestWeekday: n + "W",
-		}[d.Type])
-	}
-	for _, d := range c.DowConstraints {
-		items[weekday] = append(items[weekday], strings.Replace(fmt.Sprintf("%d#%d", d.Weekday, d.N), "-1", "L", 1))
-	}
-	var line []string
-	if !w.NeedsZone() {
-		line = append(line, "CRON_TZ="+w.zone.String())
-	}
-	for at, set := range sets(c) {
-		switch {
-		case at == second && *set == 1:
-		case *set == fields[at].all(), at == day && anyDay:
-			line = append(line, "*")
-		default:
-			line = append(line, strings.Join(append(ranges(*set), items[at]...), ","))
-		}
-	}
-	return strings.Join(line, " ")
-}
-
-// ranges returns the values of a set as numbers and ranges.
-func ranges(set uint64) (items []string) {
-	for set != 0 {
-		first := bits.TrailingZeros64(set)
-		last := first + bits.TrailingZeros64(^(set >> first)) - 1
-		item := strconv.Itoa(first)
-		if last > first {
-			item += "-" + strconv.Itoa(last)
-		}
-		items = append(items, item)
-		set = set >> (last + 1) << (last + 1)
-	}
-	return items
 }

@@ -14,25 +14,15 @@ const MaxLen = 1024
 
 // Parse reads an expression: five fields as in a crontab, six with the seconds first, @daily and the like, or @every with
 // a duration. CRON_TZ= or TZ= and a time zone may come before it, or a time zone after it. The text of an error is for the user.
-//
-// Programs for version 0.2 declare their schedules again at each start. So what only that version can read keeps its
-// meaning, and what it reads differently gets a warning.
 func Parse(text string) (*Times, error) {
 	if len(text) > MaxLen {
 		return nil, fmt.Errorf("it has %d bytes, and may have %d", len(text), MaxLen)
 	}
 	w, err := parseCrontab(text)
-	switch old, errOld := parseLegacy(text); {
-	case errOld != nil && err != nil:
+	if err != nil {
 		return parseZoneLast(text, err)
-	case errOld != nil:
-	case err != nil:
-		old.ambiguous = err
-		return old, nil
-	case !old.Equal(w):
-		w.earlier = old
 	}
-	return w, err
+	return w, nil
 }
 
 // parseZoneLast reads an expression that ends in a time zone. refusal says why the text has no other meaning.
@@ -58,7 +48,7 @@ func parseZoneLast(text string, refusal error) (*Times, error) {
 	return w, err
 }
 
-// parseCrontab parses a crontab line or a word such as @daily, with an optional time zone. It ignores the rules of version 0.2.
+// parseCrontab parses a crontab line or a word such as @daily, with an optional time zone.
 func parseCrontab(text string) (*Times, error) {
 	text = unquote(tidy(text))
 	zone := time.Local

@@ -10,7 +10,7 @@ import (
 
 // Times are the times at which a schedule runs. They never change, and are safe for concurrent use.
 type Times struct {
-	Rewritten string // of an expression that ends in its time zone: the form with CRON_TZ=, which nodes before 0.7 can read
+	Rewritten string // of an expression that ends in its time zone: the form with CRON_TZ=, which is stored and listed
 
 	calendar *gocron.SpecSchedule // nil for an interval. It counts in UTC, which stands for what the clocks of the zone show
 	zone     *time.Location       // that the expression names; time.Local if it names none
@@ -19,11 +19,11 @@ type Times struct {
 	aligned  bool                 // the interval counts from 1970, not from the previous run
 	periodic bool                 // the line follows the clock when that is put back, so it runs in both hours
 	longStep bool                 // a step is longer than its field, as in */90 for minutes
+	fullDay  bool                 // a day of the week has its full name, which confirms that either field of days is enough
 
-	// Version 0.2 reads some expressions differently. At most one of these is set.
-	outdated  bool   // these are the times of that version, and Parse would find others
-	ambiguous error  // these are the times of that version, because the expression is no valid crontab for this reason
-	earlier   *Times // these are the times of a crontab, and that version had other ones
+	// ParseLegacy reads some stored expressions as version 0.2 did. At most one of these is set.
+	outdated  bool  // these are the times of that version, and Parse would find others
+	ambiguous error // these are the times of that version, because the expression is no valid crontab for this reason
 }
 
 // searchYears is how far Next looks. A fifth Monday in February may be 40 years away.
@@ -136,7 +136,7 @@ func (w *Times) Last(first, t time.Time) time.Time {
 
 // Equal reports whether two expressions select the same values, however they are spelled.
 func (w *Times) Equal(other *Times) bool {
-	return w.eitherDay() == other.eitherDay() && w.spell(false) == other.spell(false) &&
+	return w.eitherDay() == other.eitherDay() && w.spell() == other.spell() &&
 		w.location().String() == other.location().String()
 }
 
@@ -150,10 +150,8 @@ func (w *Times) Warning() string {
 		return "it keeps the meaning that version 0.2 gave it: " + w.meaning() + "; if it is declared again, it is read as in a crontab"
 	case w.ambiguous != nil:
 		return "it keeps the meaning that version 0.2 gave it: " + w.meaning() + "; correct it, because " + w.ambiguous.Error()
-	case w.earlier != nil && w.earlier.namesBothDays():
-		return w.difference() + "; write MON#1 for the first Monday of a month, or a weekday's full name if either day is meant"
-	case w.earlier != nil:
-		return w.difference() + "; write the one that is meant"
+	case w.eitherDay() && !w.fullDay:
+		return "it is read as in a crontab: " + w.meaning() + "; write MON#1 for the first Monday of a month, or a weekday's full name if either day is meant"
 	case w.longStep:
 		return "a step is longer than its field, so as in cron only the first value counts; for an interval, write @every, as in '@every 90m'"
 	case w.NeedsZone():
@@ -162,14 +160,9 @@ func (w *Times) Warning() string {
 	return ""
 }
 
-// difference says what the expression means now, and what it meant to version 0.2.
-func (w *Times) difference() string {
-	return "it is read as in a crontab: " + w.meaning() + "; version 0.2 read it as " + w.earlier.meaning()
-}
-
 // meaning describes the times for a warning.
 func (w *Times) meaning() string {
-	switch text := "'" + w.spell(false) + "'"; {
+	switch text := "'" + w.spell() + "'"; {
 	case w.eitherDay():
 		return text + ", where one field of days is enough"
 	case w.namesBothDays():

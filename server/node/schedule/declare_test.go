@@ -78,7 +78,20 @@ func TestSchedulesOfOtherVersions(t *testing.T) {
 	list = n.listed()
 	require.Equal(t, []any{1, "2026-05-05"}, []any{len(list), list[0].Next.UTC().Format(time.DateOnly)})
 	require.Contains(t, list[0].Warning, "it is read as in a crontab")
-	require.JSONEq(t, `{"when":"CRON_TZ=UTC 30 4 * * 2","cron":"TZ=UTC 30 4 28 * 2",`+job, n.Stored("a").Text)
+	require.JSONEq(t, `{"cron":"TZ=UTC 30 4 28 * 2",`+job, n.Stored("a").Text)
+}
+
+// Earlier versions stored expressions that a declaration may not have any more.
+func TestStoredExpressionWithAStrayComma(t *testing.T) {
+	t.Parallel()
+	for _, when := range []string{`"when":"0 9 * * 1,"`, `"when":"0 9 * * 1","cron":"0 9 * * 1,"`} {
+		n := newMayNode(t)
+		n.receive(settings.Schedule{Name: "s", Text: `{` + when + `,"zone":"UTC","add":["cQ==","Yg=="]}`, Ran: n.now})
+		var wrong *WhenError
+		require.ErrorAs(t, n.Set(n, n.listed()[0], nil), &wrong)
+		n.pass(7 * 24 * time.Hour)
+		require.Equal(t, []string{"Mon 09:00"}, n.runTimes("UTC", "Mon 15:04"))
+	}
 }
 
 func TestListingOfSchedules(t *testing.T) {

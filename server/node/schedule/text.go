@@ -13,7 +13,7 @@ import (
 	"github.com/disqo/disqo/store/model"
 )
 
-// storedText is the text of a schedule in the store, as JSON. Version 0.2 reads it too, without Cron.
+// storedText is the text of a schedule in the store, as JSON.
 type storedText struct {
 	storedWhen
 	CatchUp   bool     `json:"catchUp,omitempty"`
@@ -33,8 +33,8 @@ func (t storedText) catchUp() CatchUp {
 
 // storedWhen says when a schedule runs.
 type storedWhen struct {
-	When string `json:"when"`           // as version 0.2 reads it
-	Cron string `json:"cron,omitempty"` // as it was declared, if that version would not understand it
+	When string `json:"when,omitempty"` // earlier versions wrote it, in the meaning of version 0.2
+	Cron string `json:"cron,omitempty"` // as it was declared; it takes precedence
 
 	// The cron.Zone of the node that declared an expression without a zone. Versions before 0.4 neither write nor read it: each
 	// node then uses its own.
@@ -42,13 +42,22 @@ type storedWhen struct {
 	UnknownZone string `json:"unknownZone,omitempty"`
 }
 
+func (w storedWhen) parse() (*cron.Times, error) {
+	if w.Cron == "" {
+		return cron.ParseLegacy(w.When)
+	}
+	times, err := cron.Parse(w.Cron)
+	if err != nil { // versions up to 0.7 also accepted what only version 0.2 understood
+		if old, errOld := cron.ParseLegacy(w.Cron); errOld == nil {
+			return old, nil
+		}
+	}
+	return times, err
+}
+
 // times reads the expression. local is the zone of this node.
 func (w storedWhen) times(local *cron.Zone) (times *cron.Times, err error) {
-	if w.Cron != "" {
-		times, err = cron.Parse(w.Cron)
-	} else {
-		times, err = cron.ParseLegacy(w.When)
-	}
+	times, err = w.parse()
 	zone := local
 	if err == nil && w.Zone != "" {
 		zone, err = cron.LoadZone(w.Zone, w.UnknownZone)
@@ -68,11 +77,7 @@ func encode(s *Schedule, times *cron.Times) (string, error) {
 	if size > model.MaxSchedule { // a refusal must not cost a copy of the job
 		return "", ErrTooLong
 	}
-	typed := cmp.Or(times.Rewritten, s.When)
-	when := storedWhen{When: times.Legacy(typed)}
-	if when.When != typed {
-		when.Cron = typed
-	}
+	when := storedWhen{Cron: cmp.Or(times.Rewritten, s.When)}
 	if zone := times.ImpliedZone(); times.NeedsZone() {
 		when.Zone = zone.Name
 		when.UnknownZone = zone.Unknown

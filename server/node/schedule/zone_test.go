@@ -21,7 +21,7 @@ func TestScheduleKeepsTheZoneOfItsDeclaration(t *testing.T) {
 	berlin := nodeWithTZ(t, "Europe/Berlin")
 	tokyo := nodeWithTZ(t, "JST-9")
 	berlin.declare("s", "0 9 * * *", "q", "b")
-	require.JSONEq(t, `{"when":"0 9 * * *","zone":"Europe/Berlin","add":["cQ==","Yg=="]}`, berlin.Stored("s").Text, "0.3 reads when")
+	require.JSONEq(t, `{"cron":"0 9 * * *","zone":"Europe/Berlin","add":["cQ==","Yg=="]}`, berlin.Stored("s").Text)
 	require.Empty(t, berlin.listed()[0].Warning)
 
 	tokyo.receive(berlin.Stored("s"))
@@ -59,11 +59,11 @@ func TestOldScheduleGetsAZoneAndKeepsItsRuns(t *testing.T) {
 	require.Contains(t, n.Stored("s").Text, "Europe/Berlin")
 }
 
-func TestZoneAtTheEndIsStoredForOlderNodes(t *testing.T) {
+func TestZoneAtTheEndIsStoredFirst(t *testing.T) {
 	t.Parallel()
 	n := nodeWithTZ(t, "JST-9")
 	n.declare("s", "0 5 * * * Europe/Amsterdam", "q", "b")
-	require.JSONEq(t, `{"when":"CRON_TZ=Europe/Amsterdam 0 5 * * *","add":["cQ==","Yg=="]}`, n.Stored("s").Text)
+	require.JSONEq(t, `{"cron":"CRON_TZ=Europe/Amsterdam 0 5 * * *","add":["cQ==","Yg=="]}`, n.Stored("s").Text)
 	n.pass(24 * time.Hour)
 	require.Equal(t, []string{"05:00"}, n.runTimes("Europe/Amsterdam", "15:04"))
 	before := n.listed()
@@ -71,7 +71,4 @@ func TestZoneAtTheEndIsStoredForOlderNodes(t *testing.T) {
 		n.declare("s", when, "q", "b")
 		require.Equal(t, before, n.listed())
 	}
-
-	n.declare("s", "0 5 * * Monday UTC", "q", "b")
-	require.JSONEq(t, `{"when":"CRON_TZ=UTC 0 5 * * 1","cron":"CRON_TZ=UTC 0 5 * * Monday","add":["cQ==","Yg=="]}`, n.Stored("s").Text)
 }
