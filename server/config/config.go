@@ -98,7 +98,6 @@ type Config struct {
 	ClusterNodeTimeout int    // milliseconds of silence after which a node is suspected to be down, 1 or more
 
 	ClusterRequireMajority bool   // a node works only while it reaches a majority
-	Compatibility          string // "none", or the release whose meanings apply; see Like04
 	CommandScope           string // what commands without LOCAL or CLUSTER cover: "node" or "cluster"
 
 	Join                 []string // where to find the cluster: host[:port[@busport]], port 7711 by default; at most 64, sorted
@@ -232,7 +231,3 @@ func (c *Config) Path(name string) string {
 
 // BusIsLoopbackOnly reports whether the node may talk to peers only on its own machine.
 func (c *Config) BusIsLoopbackOnly() bool { return c.ClusterProtectedMode && c.ClusterSecret == "" }
-
-// Like04 reports whether the two meanings of version 0.4 apply: a refused addition does not stop the other job commands
-// of its EXEC, and PAUSE can end a pause-tube.
-func (c *Config) Like04() bool { return c.Compatibility == "0.4" }

@@ -113,8 +113,6 @@ var addedDirectives = []directive{
 		"without cluster-secret, use only loopback addresses for the cluster bus"},
 	{"command-scope", readable | settable, enum(func(c *Config) *string { return &c.CommandScope }, "cluster", "node", "cluster"),
 		"what QLEN, QPEEK, QSTAT, SHOW, the scans, DELJOB, KICK, QPURGE, PAUSE and GETJOB NOHANG cover unless they have the word LOCAL or CLUSTER"},
-	{"compatibility", readable | settable, enum(func(c *Config) *string { return &c.Compatibility }, "none", "none", "0.4"),
-		"with 0.4, an ACKJOB in a transaction counts even if an addition is refused, and PAUSE none also ends a pause-tube"},
 	{"cluster-require-majority", readable | settable, boolean(func(c *Config) *bool { return &c.ClusterRequireMajority }, false),
 		"a node works only while it reaches a majority of the nodes"},
 	{"default-replicate", readable | settable, number(func(c *Config) *int { return &c.DefaultReplicate }, 3, 1, 65535, "nodes"),

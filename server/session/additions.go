@@ -23,8 +23,7 @@ import (
 //   - Once they are admitted, nothing refuses them. The transaction lock keeps the queues as they are, and an ADDJOB outside of it
 //     skips its own checks. A job that gets too few copies stays.
 //
-// If the EXEC removes nothing, each ADDJOB stands for itself. With "compatibility 0.4" it always does, and a refusal
-// stops only list commands.
+// If the EXEC removes nothing, each ADDJOB stands for itself.
 
 // additions is what an EXEC adds, and what was decided about that. It is zero outside an EXEC.
 type additions struct {
@@ -75,9 +74,6 @@ func (s *Session) admitPush(passesOn bool) error {
 // it extends the span over all commands, unless one of them cannot keep its place there.
 func (e *execution) includeJobs(t *transaction, span *listSpan) {
 	s := e.s
-	if s.Config.Get().Like04() {
-		return
-	}
 	a := &e.additions
 	contested := len(span.targets) > 0
 	fits := !s.deletesInCluster(t)
@@ -272,12 +268,9 @@ func (e *execution) exemptJob(spec *model.Spec) (keeps bool) {
 
 // refusalOf returns why a command of an EXEC must not run after a refused addition, or nil.
 func (e *execution) refusalOf(cmd *Command) error {
-	s := e.s
 	a := &e.additions
 	switch {
 	case a.err == nil:
-		return nil
-	case len(a.queues) == 0 && s.Config.Get().Like04(): // a CONFIG SET meanwhile must not split what was refused together
 		return nil
 	case cmd.Forecast.Removes:
 		return errAdditionRefused

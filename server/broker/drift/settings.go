@@ -14,7 +14,7 @@ var yesNo = map[bool]string{true: "yes", false: "no"}
 
 // directives are those that settingsOf can return.
 var directives = []string{
-	"beanstalk-user", "cluster-node-timeout", "cluster-require-majority", "command-scope", "compatibility", "databases",
+	"beanstalk-user", "cluster-node-timeout", "cluster-require-majority", "command-scope", "databases",
 	"default-backoff", "default-onexpire", "default-replicate", "default-sync",
 	"max-job-size", "max-queue-name", "queue", "rename-command", "replace-lost-after", "requirepass", "sentinel-name", "sentinel-pass", "user",
 }
@@ -50,7 +50,6 @@ func settingsOf(c *config.Config) []setting {
 		public("default-replicate", strconv.Itoa(c.DefaultReplicate)),
 		public("default-sync", strconv.Itoa(min(c.DefaultSync, c.DefaultReplicate))),
 		public("command-scope", c.CommandScope),
-		public("compatibility", c.Compatibility),
 		public("databases", strconv.Itoa(c.Databases)),
 		public("max-job-size", strconv.FormatInt(c.MaxJobSize, 10)),
 		public("max-queue-name", strconv.Itoa(c.MaxQueueName)),

@@ -58,7 +58,6 @@ func runPause(s *session.Session, args [][]byte) (model.Pause, error) {
 	if err != nil {
 		return 0, err
 	}
-	resumes := a.set && a.pause&model.PauseOut == 0
 	if a.scope == arg.ScopeCluster && !a.set && !s.Node.Queues.HasImportHold(name) { // a pause-tube must not become a lasting pause
 		a.pause = s.Node.Queues.OperatorPause(name)
 		a.set = true
@@ -67,12 +66,6 @@ func runPause(s *session.Session, args [][]byte) (model.Pause, error) {
 		sharedList := !s.Node.Peers.Standalone() && s.Node.Leader.IsList(name) // a list is the same at all nodes, and so is its pause
 		forAll := a.scope.Resolve(s.Config.Get()) != arg.ScopeLocal            // also without peers, because nodes may join
 		if err := s.Node.Queues.SetPause(name, a.pause, forAll || sharedList, &s.Logged); err != nil {
-			return 0, err
-		}
-	}
-	stillStopped := resumes && s.Node.Shards.PauseState(name)&model.PauseOut != 0 // by a pause-tube
-	if stillStopped && s.Config.Get().Like04() {
-		if err := s.Node.Queues.PauseFor(name, 0, &s.Logged); err != nil {
 			return 0, err
 		}
 	}
