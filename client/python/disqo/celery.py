@@ -27,7 +27,6 @@ from ._celery.admission import Admission
 from ._celery.outbox import Step
 from ._celery.rates import Rates
 from ._celery.running import progress as progress, raise_if_cancelled as raise_if_cancelled  # noqa: F401  for tasks
-from ._connections.keys import explain_replace
 from ._connections.node import ANSWER_TIME, KEEPALIVE_TIME
 from ._connections.nodes import DEFAULT_PORT
 from ._kombu.consume import Fetcher, Subscription, weakly
@@ -211,7 +210,7 @@ class Channel(Routing, virtual.Channel):  # type: ignore[misc]
                 f"the task may have been added; it is not sent again, because it could replace a later one: {reply}"
             ) from reply
         if isinstance(reply, Exception):
-            raise explain_replace(reply) if keying.replaces else reply
+            raise reply
         return str(reply.decode())
 
     def _put_fanout(self, exchange: str, message: Any, routing_key: str, **kwargs: Any) -> None:
@@ -248,7 +247,7 @@ class Channel(Routing, virtual.Channel):  # type: ignore[misc]
     def _get(self, queue: str, timeout: Optional[float] = None) -> Dict[str, Any]:
         while True:
             seconds = _MOVE_TIME if self._spread and self._has_job(queue) else 0
-            jobs = jobs_of(self._client.getjob([self._prefix + queue], 1, seconds, self.held, tries=True, kicks=True))
+            jobs = jobs_of(self._client.getjob([self._prefix + queue], 1, seconds, self.held))
             if not jobs:
                 raise queues.Empty
             # A program that polls sets its own pace. rpc:// requeues a result each time that it looks at it.
@@ -388,8 +387,7 @@ class Channel(Routing, virtual.Channel):  # type: ignore[misc]
         if not names or not count:
             return
         count = count if self._turns.allow_batch() else 1
-        reply = self._client.getjob(
-            names, count, self._fetch_time, self.held, tries=True, kicks=True, crashes=self.held)
+        reply = self._client.getjob(names, count, self._fetch_time, self.held)
         jobs = [job for job in jobs_of(reply)
                 if not self.qos.adopt(job.delivery) and not self.qos.has_ended(job.delivery)]
         suspect = admission.first_suspect(jobs)

@@ -9,9 +9,8 @@ from typing import Any, Dict, Iterable, List, Optional, Sequence, Tuple, Type, T
 import redis
 
 from ._connections.adding import add_jobs
-from ._connections.compat import too_old, warn_of_old_node
 from ._connections.durations import Duration, seconds_of
-from ._connections.keys import cancel, cancel_key, explain_replace, find, key_options
+from ._connections.keys import cancel, cancel_key, find, key_options
 from ._connections.node import ANSWER_TIME, Command, Kept, Node, Release
 from ._connections.nodes import Nodes
 from ._connections.pauses import pauses
@@ -29,7 +28,6 @@ C = TypeVar("C", bound="Client")
 USUAL_TTL = 86400  # seconds; what the broker gives if the producer says nothing
 SECONDS_MAX = 4294967295  # the longest TTL, 136 years
 _SCAN_STEP = 1000
-_REFUSAL_TIME = 5.0  # seconds for which an unknown option is left out. The node may forward to an old leader.
 _SURVEY_PAUSE = 10.0  # seconds
 _SILENT = b"incomplete: no answer from "
 _WAIT_TIME = 5.0  # seconds; the longest wait of one WAITJOB. A node that hangs is noticed only after it.
@@ -42,11 +40,6 @@ def _unless_empty(key: Optional[Text]) -> Optional[Text]:
 def _may_be_copy(shown: Dict[str, Any]) -> bool:
     """Whether another node may know the state of a job better. A node calls its copy of a queued job active."""
     return shown["state"] == b"active" and "worker-addr" not in shown and len(shown["nodes-delivered"]) > 1
-
-
-def _lacks_cluster(error: Exception) -> bool:
-    """Whether a node is too old for SHOW with CLUSTER."""
-    return too_old(error) or "wrong number of arguments" in str(error)
 
 
 def _cut_silent(reply: Any) -> Tuple[Any, int]:
@@ -209,8 +202,6 @@ class Client:
             return []
         is_safe_to_repeat = unique is not None and not replace
         replies = self._add_jobs(commands, followup, limit=timeout + ANSWER_TIME, repeat=repeat or is_safe_to_repeat)
-        if replace:
-            replies = [explain_replace(reply) for reply in replies]
         refused = [r for r in replies if isinstance(r, Exception)]
         if refused:
             ids = [None if isinstance(r, Exception) else r.decode() for r in replies]
@@ -251,20 +242,11 @@ class Client:
         return words
 
     def _add_jobs(self, commands: Sequence[Command], followup: bool, limit: float, repeat: bool) -> List[Any]:
-        """Run ADDJOBs, and return their replies. FOLLOWUP is left out if the broker does not know it."""
+        """Run ADDJOBs, and return their replies."""
         asides = self._settings.refresh({command[1] for command in commands})
-        if not followup:
-            return add_jobs(self._nodes, commands, limit, repeat, followup, asides)
-        followups = [(*command, "FOLLOWUP") for command in commands]
-        replies = add_jobs(self._nodes, followups, limit, repeat, followup, asides)
-        refused = [i for i, reply in enumerate(replies) if too_old(reply)]
-        if refused:
-            again = add_jobs(self._nodes, [commands[i] for i in refused], limit, repeat, followup)
-            if not all(too_old(reply) for reply in again):  # otherwise FOLLOWUP was not the cause
-                warn_of_old_node("a quota can refuse a job that continues accepted work")
-            for i, reply in zip(refused, again):
-                replies[i] = reply
-        return replies
+        if followup:
+            commands = [(*command, "FOLLOWUP") for command in commands]
+        return add_jobs(self._nodes, commands, limit, repeat, followup, asides)
 
     @own_errors()
     def find(self, queue: Text, key: Text) -> Optional[str]:
@@ -314,8 +296,7 @@ class Client:
             try:
                 shown = self._show_at_owner(job)
             except DisqoError as e:
-                if not _lacks_cluster(e):
-                    raise DisqoError(f"cannot show job {job}: {e}") from e
+                raise DisqoError(f"cannot show job {job}: {e}") from e
         if not shown or shown["state"] == b"acked":  # the job has ended, but a holder that is down does not know yet
             return None
         if shown["state"] == b"delayed":  # only CLUSTER tells these apart
@@ -335,7 +316,7 @@ class Client:
         try:
             return _execute(self._nodes, ("SHOW", job, "FULL", "CLUSTER"), ANSWER_TIME)
         except DisqoError as e:
-            return None if _lacks_cluster(e) else e
+            return e
 
     @own_errors()
     def wait(self, job: str, timeout: Optional[Duration] = None) -> Outcome:
@@ -372,14 +353,12 @@ class Client:
             reply = self._nodes.run(node, [command], seconds + ANSWER_TIME)[0]
             if temporary(reply):
                 raise Unreachable(f"{node.address}: {reply}") from reply
-            return node.address, reply
-
-        address, reply = self._nodes.first(ask)
-        if not isinstance(reply, Exception):
             return reply
-        if "wrong number of arguments" in str(reply):
-            raise DisqoError(f"{address} is of version 0.2, which has no results: upgrade it") from reply
-        raise DisqoError(f"cannot wait for job {job}: {reply}") from reply
+
+        reply = self._nodes.first(ask)
+        if isinstance(reply, Exception):
+            raise DisqoError(f"cannot wait for job {job}: {reply}") from reply
+        return reply
 
     @own_errors()
     def execute(self, *command: Union[Text, int], limit: float = ANSWER_TIME) -> Any:
@@ -400,33 +379,17 @@ class Client:
             return {self._decoded(name): self._decoded(value) for name, value in reply.items()}
         return [self._decoded(part) for part in reply] if isinstance(reply, list) else reply
 
-    def getjob(self, queues: Sequence[Text], count: int, seconds: float, held: bool, tries: bool = False,
-               kicks: bool = False, crashes: bool = False) -> Any:
-        """Return the reply to GETJOB, with counters and tokens, and the other fields if asked. It waits for a job.
+    def getjob(self, queues: Sequence[Text], count: int, seconds: float, held: bool) -> Any:
+        """Return the reply to GETJOB, with counters and tokens. It waits for a job.
 
         A held job returns to its queue when its connection ends. So nothing else uses that
         connection until release() was called for all jobs that came with it.
         """
-        words: List[Union[str, bytes, int]] = ["COUNT", count, "WITHCOUNTERS", "WITHTOKEN"]
+        words: List[Union[Text, int]] = ["COUNT", count, "WITHCOUNTERS", "WITHTOKEN", "WITHTRIES", "WITHKICKS"]
         words += ["TIMEOUT", math.ceil(seconds * 1000)] if seconds else ["NOHANG"]
-        words += ["HELD"] if held else []
+        words += ["HELD", "WITHCRASHES"] if held else []
         words += ["FROM", *queues]
-        counters = ["WITHCRASHES"] * crashes + ["WITHKICKS"] * kicks + ["WITHTRIES"] * tries
-        return self._nodes.first(partial(self._get_with, counters, words=words, seconds=seconds, held=held))
-
-    def _get_with(self, counters: List[str], node: Node, words: Command, seconds: float, held: bool) -> Any:
-        """Run GETJOB with the options for counters that the node knows. The newest option comes first."""
-        for i, newest in enumerate(counters):
-            if node.refuses.get(newest, 0) <= time.monotonic():
-                try:
-                    return self._get(node, [*counters[i:], *words], seconds, held)
-                except redis.ResponseError as e:
-                    if not too_old(e) and f"'{newest}'" not in str(e):
-                        raise
-                    node.refuses[newest] = time.monotonic() + _REFUSAL_TIME
-        reply = self._get(node, words, seconds, held)
-        # Of the counters of version 0.2, only nacks is never higher than the number of failures.
-        return [[*row, b"tries", row[4]] for row in reply or []] if "WITHTRIES" in counters else reply
+        return self._nodes.first(partial(self._get, words=words, seconds=seconds, held=held))
 
     def _get(self, node: Node, words: Command, seconds: float, held: bool) -> Any:
         node.close_spare()

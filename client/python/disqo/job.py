@@ -33,7 +33,7 @@ class Job:
     The worker's ack_on_return changes that.
     """
     kicks: int = 0
-    """How often the job has come back from being dead. A broker of version 0.3 does not say."""
+    """How often the job has come back from being dead."""
     _expired_leases: int = field(default=0, init=False, repr=False)
     _crashes: int = field(default=0, init=False, repr=False)
     _max_tries: Optional[int] = field(default=None, init=False, repr=False)  # once the broker has been asked
@@ -122,12 +122,12 @@ class Job:
 
 
 def jobs_of(reply: Any) -> List[Job]:
-    """Return the jobs in a reply of Client.getjob with tries."""
+    """Return the jobs in a reply of Client.getjob."""
     jobs = []
     for queue, id, body, *rest in reply or []:
         counters = fields(rest)
         job = Job(id.decode(), queue.decode(errors="surrogateescape"), body, counters["tries"], counters["token"],
-                  kicks=counters.get("kicks", 0))
+                  kicks=counters["kicks"])
         job._expired_leases = max(0, job.tries - counters["nacks"])
         job._crashes = counters.get("crashes", 0)
         jobs.append(job)

@@ -5,7 +5,6 @@ from dataclasses import dataclass
 from typing import Any, List, Optional, Union
 
 from ._worker.job_log import log, printable, task_prefix
-from .errors import code
 
 _BYTES_MAX = 1 << 20  # the largest result that the broker takes
 
@@ -53,5 +52,5 @@ def _encode(result: object) -> bytes:
 
 def drop_result(job: str, error: Exception) -> None:
     """Report a result that does not reach the broker."""
-    why = "a node of version 0.2 takes no results" if code(error) == "BADID" else error  # it takes RESULT for an id
-    log.error("%sjob %s is acknowledged without its result: %s", task_prefix(job), job, printable(why), exc_info=error)
+    log.error("%sjob %s is acknowledged without its result: %s", task_prefix(job), job, printable(error),
+              exc_info=error)

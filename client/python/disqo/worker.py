@@ -193,8 +193,7 @@ class Worker:
         earlier = self._roster.entries.copy()
         rows = None
         try:
-            rows = self._client.getjob(
-                self._queues, count, _FETCH_TIME, self._held, tries=True, kicks=True, crashes=self._held)
+            rows = self._client.getjob(self._queues, count, _FETCH_TIME, self._held)
         finally:
             entries = self._admit(rows, earlier, reserved=True)
         self._start_all(entries)

@@ -178,21 +178,20 @@ def test_a_refused_result_strands_no_job(broker: Broker, wire: Wire) -> None:
             assert [client.wait(job, 90) for job in jobs] == [disqo.Outcome("done"), disqo.Outcome("done", b"b")]
 
 
-@pytest.mark.parametrize("error, asked", [("ERR syntax error", 1), ("TRYAGAIN later", 3)])
-def test_a_refused_fetch_repeats_no_report(broker: Broker, wire: Wire, error: str, asked: int) -> None:
+def test_a_refused_fetch_repeats_no_report(broker: Broker, wire: Wire) -> None:
     refused = []
 
     def rule(command: Any) -> Optional[str]:
         if "LOCAL" not in command:
             return None
         refused.append(command)
-        return error
+        return "TRYAGAIN later"
 
     with disqo.Client(broker.address) as client:
         client.add_many("q", "abc")
         wire.refuse(rule)
         assert drain(broker, client) == [b"a", b"b", b"c"]
-    assert (len(reports(wire)), len(refused)) == (3, asked)
+    assert (len(reports(wire)), len(refused)) == (3, 3)
 
 
 def test_a_busy_worker_leaves_a_leaving_node(cluster: List[Broker]) -> None:

@@ -1,4 +1,4 @@
-"""What Client and Worker do when jobs fail, and when nodes are old, busy or away."""
+"""What Client and Worker do when jobs fail, and when nodes are full, busy or away."""
 
 import socket
 import threading
@@ -16,7 +16,7 @@ from disqo._worker.failures import pause
 from disqo.errors import refusal
 
 DAY = 86400
-OLDNODE = "OLDNODE a node is of version 0.3"
+OOM = "OOM no room"
 
 
 def work(client: disqo.Client, queues: Any, handle: Callable[[disqo.Job], object], count: int = 1,
@@ -82,26 +82,26 @@ def test_pauses_grow_unless_the_job_has_a_backoff(broker: Broker) -> None:
     assert broker.show(job)[b"next-requeue-within"] > 800_000
 
 
-@pytest.mark.parametrize("old", [False, True])
+@pytest.mark.parametrize("refused", [False, True])
 def test_delay_and_postponement_do_not_use_up_the_ttl(
-        broker: Broker, monkeypatch: pytest.MonkeyPatch, old: bool) -> None:
+        broker: Broker, monkeypatch: pytest.MonkeyPatch, refused: bool) -> None:
     with disqo.Client(broker.address) as client:
         assert broker.show(client.add("later", "x", delay=30 * DAY))[b"ttl"] > 30.9 * DAY
         usual = client.add("q", "x", priority=5, maxtries=3, retry=70)
         deadline = client.add("q", "y", ttl=3600)
-        with intercepted(monkeypatch, {"NACK": [OLDNODE] * old}):
+        with intercepted(monkeypatch, {"NACK": [OOM] * refused}):
             work(client, "q", raising(disqo.Postpone(2 * DAY)), 2)
-    assert (broker.show(usual) is None) == old
+    assert (broker.show(usual) is None) == refused
     assert broker.show(deadline)[b"reason"] == b"postponed beyond its TTL"
     successor = broker.show(broker.run("JSCAN", 0, "BUSYLOOP", "QUEUE", "q", "STATE", "active")[1][0])
     assert [successor[name] for name in (b"body", b"priority", b"max-tries", b"retry")] == [b"x", 5, 3, 70]
     assert successor[b"next-requeue-within"] > 1900 * DAY and successor[b"ttl"] > 2.9 * DAY
 
 
-@pytest.mark.parametrize("old, bodies, status", [
+@pytest.mark.parametrize("refused, bodies, status", [
     (False, [b"a", b"a+", b"b", b"a++"], "dead"), (True, [b"a", b"a", b"a", b"b"], "done")])
 def test_new_body_place_and_final_failure(
-        broker: Broker, monkeypatch: pytest.MonkeyPatch, old: bool, bodies: List[bytes], status: str) -> None:
+        broker: Broker, monkeypatch: pytest.MonkeyPatch, refused: bool, bodies: List[bytes], status: str) -> None:
     errors = [ValueError(), disqo.Postpone(0, yield_place=True), disqo.Fail("no")]
     seen = []
 
@@ -112,7 +112,7 @@ def test_new_body_place_and_final_failure(
             raise errors.pop(0)
 
     broker.run("QSET", "q", "ORDERED", "KEEP", 600)
-    refusals = {"BODY": [OLDNODE] * 2, "FAILED": ["BADID Invalid Job ID format"]} if old else {}
+    refusals = {"BODY": [OOM] * 2, "FAILED": [OOM]} if refused else {}
     with disqo.Client(broker.address) as client, intercepted(monkeypatch, refusals):
         first, _ = client.add_many("q", "ab")
         work(client, "q", handle, 4)
@@ -126,17 +126,6 @@ def test_lost_node_uses_up_no_try(cluster: List[Broker]) -> None:
     with disqo.Client(cluster[1].address) as client:
         work(client, "q", lambda job: tries.append(job.tries))
     assert tries == [0]
-
-
-def test_node_of_the_previous_version(broker: Broker, monkeypatch: pytest.MonkeyPatch) -> None:
-    tries: List[int] = []
-    with disqo.Client(broker.address) as client:
-        job = client.add("q", "x")
-        broker.run("GETJOB", "FROM", "q")
-        broker.run("NACK", job)
-        with intercepted(monkeypatch, {"WITHTRIES": ["ERR syntax error"] * 2}):
-            work(client, "q", lambda job: tries.append(job.tries))
-    assert (tries, broker.jobs()) == ([1], 0)
 
 
 def test_refusal_does_not_hide_a_lost_reply(broker: Broker) -> None:

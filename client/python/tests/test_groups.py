@@ -9,7 +9,7 @@ import pytest
 from broker import Broker, until
 from kombu.exceptions import OperationalError
 from test_celery import _load, _worker
-from test_failures import DAY, OLDNODE, intercepted, raising, work
+from test_failures import DAY, OOM, intercepted, raising, work
 
 import disqo
 
@@ -37,7 +37,7 @@ def test_a_group_rests(broker: Broker, caplog: pytest.LogCaptureFixture) -> None
     for queue, others in ("fair", [b"bob"]), ("plain", [b"ann", b"bob"]):
         for group in "ann", "ann", "bob":
             client.add(queue, group, group=group)
-        job = disqo.worker.jobs_of(client.getjob([queue], 1, 0, False, tries=True))[0]
+        job = disqo.worker.jobs_of(client.getjob([queue], 1, 0, False))[0]
         leases = disqo._worker.leases.Leases(client)
         disqo._worker.failures.postpone(client, leases, job.delivery, 0, 60, group=True)
         assert [row[2] for row in broker.run("GETJOB", "NOHANG", "COUNT", 9, "FROM", queue)] == others
@@ -47,7 +47,7 @@ def test_a_group_rests(broker: Broker, caplog: pytest.LogCaptureFixture) -> None
 def test_a_successor_keeps_the_group(broker: Broker, monkeypatch: pytest.MonkeyPatch) -> None:
     client = disqo.Client(broker.address)
     first = client.add("q", "x", group="ann")
-    with intercepted(monkeypatch, {"NACK": [OLDNODE]}):
+    with intercepted(monkeypatch, {"NACK": [OOM]}):
         work(client, "q", raising(disqo.Postpone(2 * DAY, group=True)))
     [successor] = job_ids(broker, "q", "STATE", "active")
     assert successor != first and broker.show(successor)[b"group"] == b"ann"

@@ -85,11 +85,6 @@ def test_errors_say_what_to_do(broker: Broker, monkeypatch: pytest.MonkeyPatch) 
         client.cancel_key("q", "")
     with pytest.raises(disqo.AddError, match="RETRY 0"):
         client.add("q", "x", unique="k", replace=True, retry=0)
-    with intercepted(monkeypatch, {"REPLACE": ["ERR syntax error"], "UNFINISHED": ["BADID Invalid Job ID format."]}):
-        with pytest.raises(disqo.AddError, match="upgrade all nodes"):
-            client.add("q", "x", unique="k", replace=True)
-        with pytest.raises(disqo.DisqoError, match="upgrade all nodes"):
-            client.cancel(job)
     assert job_ids(broker, "q") == [job]
 
 

@@ -1,9 +1,8 @@
 """A reason has the error on its first line, and then the traceback."""
 
-from typing import Any, Callable, Type
+from typing import Callable, Type
 
 import pytest
-import redis
 from broker import Broker
 from test_failures import raising, work
 
@@ -51,15 +50,7 @@ def test_an_error_without_a_traceback_is_one_line() -> None:
 
 
 @pytest.mark.parametrize("kind", [ValueError, disqo.Bury])
-def test_an_old_node_gets_the_beginning(broker: Broker, monkeypatch: pytest.MonkeyPatch, kind: Type[Exception]) -> None:
-    run = disqo._connections.node.Node.run
-
-    def as_old_node(node: Any, commands: Any, *args: Any) -> Any:
-        size = len(commands[0][-1]) if "REASON" in commands[0] else 0
-        if size > 512:
-            return [redis.ResponseError(f"REASON of {size} bytes exceeds 512")]
-        return run(node, commands, *args)
-
-    monkeypatch.setattr("disqo._connections.node.Node.run", as_old_node)
+def test_a_node_with_small_jobs_gets_the_beginning(broker: Broker, kind: Type[Exception]) -> None:
+    broker.run("CONFIG", "SET", "max-job-size", 1024)
     reason = fail_once(broker, lambda _: descend(100, kind("no")))
     assert reason.startswith(f"{kind.__name__}: no\n") and len(reason.encode()) == 512

@@ -42,13 +42,13 @@ def test_bad_results_are_reported(broker: Broker, caplog: pytest.LogCaptureFixtu
 
 def test_refused_results_are_reported(
         broker: Broker, monkeypatch: pytest.MonkeyPatch, caplog: pytest.LogCaptureFixture) -> None:
-    refusals = ["BADID Invalid Job ID format."] * 2 + ["OOM no room"] * 2  # with a fetch, and then alone
+    refusals = ["OOM no room"] * 2  # with a fetch, and then alone
     with intercepted(monkeypatch, {"RESULT": [*refusals, "TRYAGAIN later"]}):
-        assert outcomes(broker, "a", "b", "c") == [Outcome("done"), Outcome("done"), Outcome("done", b"c")]
-    assert "version 0.2" in caplog.text and "no room" in caplog.text
+        assert outcomes(broker, "a", "b") == [Outcome("done"), Outcome("done", b"b")]
+    assert "no room" in caplog.text
 
 
-def test_dead_gone_and_errors(broker: Broker, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_dead_gone_and_errors(broker: Broker) -> None:
     with disqo.Client(broker.address) as client:
         job = client.add("q", "x")
         with pytest.raises(disqo.WaitTimeout):
@@ -59,9 +59,6 @@ def test_dead_gone_and_errors(broker: Broker, monkeypatch: pytest.MonkeyPatch) -
         assert client.wait(job) == Outcome("gone")
         with pytest.raises(disqo.DisqoError, match="BADID"):
             client.wait("x")
-        old = {"WITHRESULT": ["ERR wrong number of arguments for 'waitjob' command"]}
-        with intercepted(monkeypatch, old), pytest.raises(disqo.DisqoError, match="version 0.2"):
-            client.wait(job)
     with pytest.raises(disqo.Unreachable):
         disqo.Client(f"127.0.0.1:{free_port()}").wait(job, 0.01)
 

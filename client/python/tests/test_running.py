@@ -7,7 +7,7 @@ from typing import Any, List, Optional
 
 import pytest
 from broker import Broker, until
-from test_failures import intercepted, work
+from test_failures import work
 from test_worker import working
 
 import disqo
@@ -54,17 +54,6 @@ def test_a_handler_reports_progress_until_it_is_cancelled(
         assert ended.wait(60)
     assert client.progress(id) is None and broker.jobs() == 0
     assert not [record for record in caplog.records if record.levelno >= logging.ERROR]
-
-
-def test_a_lease_is_renewed_if_progress_is_refused(broker: Broker, monkeypatch: pytest.MonkeyPatch) -> None:
-    client = disqo.Client(broker.address)
-    client.add("q", "x", retry=77)
-    job = disqo.worker.jobs_of(client.getjob(["q"], 1, 0, False, tries=True))[0]
-    lease = disqo._worker.leases.Lease(job.delivery, print)
-    lease.progress.latest = b"1%"
-    leases = disqo._worker.leases.Leases(client)
-    with intercepted(monkeypatch, {"PROGRESS": ["ERR wrong number of arguments for 'working' command"]}):
-        assert leases._renew([lease], 30) == [77]
 
 
 @pytest.mark.parametrize("looks", [False, True])

@@ -30,12 +30,9 @@ def two_steps(app: disqo.App, ran: List[str], **options: Any) -> Any:
     return both
 
 
-@pytest.mark.parametrize("error, warnings", [
-    ("ERR wrong number of arguments for 'working' command", 0), ("OLDNODE upgrade", 0), ("TRYAGAIN later", 2),
-    ("ERR the leader has failed", 2),
-])
+@pytest.mark.parametrize("error", ["TRYAGAIN later", "ERR the leader has failed"])
 def test_a_refused_save_travels_with_a_nack(
-        app: disqo.App, wire: Wire, caplog: pytest.LogCaptureFixture, error: str, warnings: int) -> None:
+        app: disqo.App, wire: Wire, caplog: pytest.LogCaptureFixture, error: str) -> None:
     ran: List[str] = []
     refused: List[Any] = []
     wire.refuse(lambda command: (refused.append(command) or error) if is_save(command) else None)
@@ -43,7 +40,7 @@ def test_a_refused_save_travels_with_a_nack(
     with serving(app):
         assert both.enqueue().result(30) == 0
     assert ran == ["a", "b"] and len(refused) == 2 and sent(wire, "NACK") == [["FREE", "BODY"]] * 2
-    assert [record.levelname for record in caplog.records] == ["WARNING"] * warnings
+    assert [record.levelname for record in caplog.records] == ["WARNING"] * 2
 
 
 @pytest.mark.usefixtures("quick_stop")

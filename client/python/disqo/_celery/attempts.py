@@ -49,8 +49,8 @@ def update(client: Client, job: Job, message: Dict[str, Any]) -> None:
     if job.kicks > noted.kicks:
         noted, headers["retries"] = Counters(job.kicks), 0
     failures, retries = max(0, job.tries - noted.tries), headers.get("retries") or 0
-    # A worker of version 0.3 retries the tasks of a strict queue by NACK without a body. An expired lease is no
-    # retry: the task may only have been prefetched.
+    # In a strict queue, a NACK without a body counts as a retry. An expired lease does not: the task may only have
+    # been prefetched.
     if is_strict(client.settings(job.queue)) and isinstance(retries, int):
         headers["retries"] = retries + min(failures, job.tries - job._expired_leases)
     current = Counters(noted.kicks, job.tries, noted.redeliveries + failures)

@@ -1,7 +1,7 @@
 """Lets the next steps of a finished task wait in the broker, while their queue is paused or there is no room.
 
 The task's job goes back with the steps in its body. A worker that gets it adds them instead of running the task. So
-they occupy no process, and outlast the worker. A worker of version 0.5 runs the task again, which adds them too.
+they occupy no process, and outlast the worker.
 """
 
 import logging
@@ -41,7 +41,7 @@ def carry(channel: Any, tag: str, message: Dict[str, Any], steps: List[Step], fa
     def unchanged(refusal: Exception) -> Command:
         log.error("job %s comes again as it was, because the broker takes neither it nor its next step: %s",
                   tag, refusal, exc_info=refusal)
-        return ("NACK", "DELAY", _RERUN_PAUSE, "FREE", *(place if may_pass(refusal) else []))
+        return ("NACK", "DELAY", _RERUN_PAUSE, "FREE", *place)
 
     seconds = min(1 + rounds // _ROUNDS_PER_SECOND, _PAUSE_MAX)
     ttl = channel._lifetime(settings).ttl(seconds)  # the steps must not expire while they wait

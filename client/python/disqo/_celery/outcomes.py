@@ -16,7 +16,6 @@ from celery.utils.serialization import get_pickled_exception
 from celery.worker.state import task_ready
 from kombu.utils.json import dumps
 
-from .._connections.compat import too_old, warn_of_old_node
 from .._connections.node import Command
 from .._kombu.held import Held
 from .._kombu.message import GROUP, seconds_until
@@ -163,8 +162,7 @@ class _Delivery:
         elif attempt:
             self._retry(attempt._replace(error=attempt.error or failure))
         elif unsent:
-            later: Command = ("NACK", "DELAY", _REFUSAL_PAUSE, "FREE")
-            self._held.finish(self._tag, *later, *self._behind_others(), otherwise=lambda _: later)
+            self._held.finish(self._tag, "NACK", "DELAY", _REFUSAL_PAUSE, "FREE", *self._behind_others())
         elif self._is_cancelled():
             self._held.give_back(self._tag)
         elif requeue:
@@ -266,18 +264,14 @@ class _Delivery:
 
     def _retry_as_new_job(self, attempt: Attempt, seconds: int, refusal: Exception) -> Command:
         """Add the retry, and return the command that ends the delivery."""
-        if too_old(refusal):
-            warn_of_old_node("the retry of a task is a new job at the end of its group")
-        else:
-            log.warning("the retry of job %s is a new job: %s", self._tag, refusal, exc_info=refusal)
+        log.warning("the retry of job %s is a new job: %s", self._tag, refusal, exc_info=refusal)
         kicks = attempts.counters(self._properties).kicks
         key = f"{self._tag.partition(':')[0]} {kicks} {attempt.message['headers'].get('retries')}"
         try:
             self._channel._add(self._queue, attempt.message, key, followup=True)
         except DisqoError as e:
             counts = (attempt.error or attempt.bounded) and not temporary(e)
-            place = self._behind_others() if temporary(refusal) else []  # an old node knows no YIELD
-            return (*self._repeat(max(1, seconds), e), *([] if counts else ["FREE"]), *place)
+            return (*self._repeat(max(1, seconds), e), *([] if counts else ["FREE"]), *self._behind_others())
         return _acknowledgement(attempt.error)
 
     def _behind_others(self) -> Command:

@@ -5,7 +5,6 @@ import re
 from typing import Any, List, Optional, Sequence, Tuple, Union
 
 from ..errors import DisqoError, InvalidType, InvalidValue, Unanswered, code, temporary
-from .compat import too_old
 from .node import ANSWER_TIME, Node
 from .nodes import Nodes
 
@@ -36,13 +35,6 @@ def key_options(key: Optional[Text], seconds: Optional[float], replace: bool,
     if max_delay < 0:
         raise InvalidValue(f"max_delay is a number of seconds from 0, not {max_delay}")
     return ["UNIQUE", key, "REPLACE", "MAXDELAY", math.ceil(max_delay)]
-
-
-def explain_replace(reply: Any) -> Any:
-    """Return the reply to an ADDJOB with REPLACE. If the node does not know that word, the error says what to do."""
-    if too_old(reply):
-        return type(reply)(f"replacing a job needs version 0.6: upgrade all nodes first ({reply})")
-    return reply
 
 
 def find(nodes: Nodes, queue: Text, key: Text) -> List[str]:
@@ -86,8 +78,6 @@ def cancel(nodes: Nodes, jobs: Sequence[str]) -> bool:
     lost: List[Unanswered] = []
     command = ("DELJOB", *jobs, "UNFINISHED", "CLUSTER")
     reply = nodes.first(lambda node: nodes.run(node, [command], ANSWER_TIME, on_lost_reply=lost.append))[0]
-    if too_old(reply):
-        raise DisqoError(f"cancelling a job needs version 0.6: upgrade all nodes first ({reply})") from reply
     if code(reply) == "INCOMPLETE":
         raise Unanswered(f"the job may not be cancelled; try again later: {reply}") from reply
     if isinstance(reply, Exception):

@@ -13,7 +13,6 @@ from typing import Any, Callable, Dict, List, NamedTuple, Optional, Sequence, Un
 import redis
 
 from ..errors import Action, Unanswered, Unreachable, action, code, own, temporary
-from .compat import lacks_local
 from .connection import Endpoint, pool_for
 
 Command = Sequence[Union[str, bytes, int]]
@@ -117,7 +116,6 @@ class Node:
         self.waited = 0.0  # seconds that its last failure has cost
         self.probe_at = 0.0  # time.monotonic() when it is probed, if it is avoided
         self.probing = False
-        self.refuses: Dict[str, float] = {}  # options of GETJOB, with the time.monotonic() when they are tried again
         self._options = {"socket_timeout": ANSWER_TIME, "socket_connect_timeout": ANSWER_TIME, **options}
         self._pool = pool_for(endpoint, {**self._options, "decode_responses": False})
         self._heard = 0.0  # time.monotonic() of the last reply
@@ -172,10 +170,8 @@ class Node:
                 aside.note(self._read_before_command(connection, limit))
             self._read_all(connection, commands, replies, limit)
             errors = [reply for reply in replies if isinstance(reply, Exception)]
-            if errors:
-                self._repeat_without_local(connection, commands, replies, limit)
-                if all(action(reply) is Action.OTHER_NODE for reply in replies):
-                    raise Unreachable(f"{self.address}: {replies[0]}") from replies[0]
+            if errors and all(action(reply) is Action.OTHER_NODE for reply in replies):
+                raise Unreachable(f"{self.address}: {replies[0]}") from replies[0]
             connection.note_use()
             self._heard = connection.disqo_used
             reusable = not any(code(error) == "LEAVING" for error in errors)
@@ -226,16 +222,6 @@ class Node:
                 raise
             replies += replies[-1:] * len(rest)
 
-    def _repeat_without_local(self, connection: Any, commands: Sequence[Command], replies: List[Any],
-                              limit: float) -> None:
-        """Replace the replies in which an old node refuses the word LOCAL."""
-        refused = [i for i, reply in enumerate(replies) if lacks_local(commands[i], reply)]
-        if refused:
-            again = [commands[i][:-1] for i in refused]
-            connection.send_packed_command(connection.pack_commands(again), check_health=False)
-            for i in refused:
-                replies[i] = self._read(connection, limit)
-
     def _name(self, connection: Any, limit: float) -> None:
         """Name a worker's connection, unless the user has. The broker shows that name as the worker of a job.
 
@@ -285,7 +271,6 @@ class Node:
     def _connect(self, greeting_time: Optional[float]) -> Any:
         connection = self._pool.make_connection()
         self._open.add(connection)
-        self.refuses = {}  # the node may have been upgraded
         try:
             if greeting_time:
                 connection.connect_within(greeting_time)

@@ -29,8 +29,8 @@ class Settings:
     def of(self, queue: Queue) -> Dict[str, Any]:
         """Return the settings of a queue.
 
-        If QGET fails, they are the last known ones, or none: a job must not be refused because the
-        broker is older.
+        If QGET fails, they are the last known ones, or none: a job must not be refused because its
+        user may not run QGET.
         """
         until, settings = self._known.get(queue, (0.0, {}))
         if time.monotonic() < until:

@@ -2,7 +2,6 @@
 
 from typing import Optional, Tuple
 
-from .._connections.compat import too_old
 from .._tasks.batch_count import Count
 from .._tasks.batch_making import add_batch, batch_options
 from .._tasks.batch_rounds import is_ordered
@@ -86,9 +85,7 @@ class WorkerLink(JobLink):
                 self._has_warned = True
                 self._warn("goes on without saving its steps, so a crash would repeat them", reply)
             return Saved.NO_MEMORY
-        is_old = too_old(reply) or "wrong number of arguments" in str(reply)
-        if not is_old:  # or an upgrade would log a line at each step
-            self._warn("has got no confirmation that its steps are saved", reply)
+        self._warn("has got no confirmation that its steps are saved", reply)
         return Saved.UNCONFIRMED
 
     def _warn(self, text: str, error: Exception) -> None:

@@ -4,7 +4,6 @@ import time
 from enum import Enum, auto
 from typing import Any, Dict, NoReturn, Optional
 
-from .._connections.compat import too_old, warn_of_old_node
 from .._connections.node import Command
 from .._steps.state import end_of_sleep
 from ..client import SECONDS_MAX, USUAL_TTL, Client, Text
@@ -143,11 +142,8 @@ def _changes(body: Optional[Text], yield_place: bool = False) -> Command:
 def _nack(leases: Leases, delivery: str, command: Command, changes: Command) -> bool:
     """Give a job back, without the changes if the broker refuses them."""
     def unchanged(refusal: Exception) -> Command:
-        if too_old(refusal):
-            warn_of_old_node("a job that comes again keeps its body and its place")
-        else:
-            log.error("%sjob %s keeps its body and its place: %s", task_prefix(delivery), delivery, refusal,
-                      exc_info=refusal)
+        log.error("%sjob %s keeps its body and its place: %s", task_prefix(delivery), delivery, refusal,
+                  exc_info=refusal)
         return command
 
     return leases.finish(delivery, *command, *changes, otherwise=unchanged if changes else None)

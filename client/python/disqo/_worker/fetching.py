@@ -1,14 +1,10 @@
 """The fetch that goes with a report, so that a busy worker pays one round trip for a job."""
 
-import time
 from typing import Any, Callable, List, NamedTuple, Optional, Sequence, Tuple
 
 from .._connections.node import ANSWER_TIME, Command, Node, Release
 from ..client import Client
-from ..errors import Action, action
 from .threads import Work
-
-_REFUSAL_TIME = 60.0  # seconds for which reports go alone to a node that has refused such a fetch
 
 
 class Fetch(NamedTuple):
@@ -38,17 +34,12 @@ def run_and_fetch(client: Client, reports: Sequence[Command], fetch: Optional[Fe
     A refused fetch finds nothing. The worker's blocking GETJOB then meets the same error, and deals with it.
     """
     def ask(node: Node) -> Tuple[List[Any], List[Any]]:
-        if not fetch or time.monotonic() < node.refuses.get("LOCAL", 0):
+        if not fetch:
             return client._nodes.run(node, reports, ANSWER_TIME, repeat=False), []
         kept: List[Release] = []
         replies = client._nodes.run(
             node, [*reports, *fetch.commands()], ANSWER_TIME, kept if fetch.held else None, repeat=False)
-        rows = []
-        for reply in replies[len(reports):]:
-            if isinstance(reply, list):
-                rows += reply
-            elif action(reply) is Action.GIVE_UP:
-                node.refuses["LOCAL"] = time.monotonic() + _REFUSAL_TIME
+        rows = [row for reply in replies[len(reports):] if isinstance(reply, list) for row in reply]
         client._hold(rows, kept)
         return replies[:len(reports)], rows
 

@@ -6,7 +6,6 @@ import threading
 import time
 from typing import Callable, Dict, List, Optional, Sequence, Set, Union
 
-from .._connections.compat import too_old, warn_of_old_node
 from .._connections.node import ANSWER_TIME, KEEPALIVE_TIME, Command
 from .._connections.pauses import pauses
 from ..client import Client
@@ -23,7 +22,6 @@ _BEAT_PARTS = 3
 _AGAIN = 0.2  # after an error
 _BEAT_TIME_MIN = 0.5  # the shortest wait for a reply to WORKING
 _BEAT_PAUSE_MAX = min(5.0, KEEPALIVE_TIME)  # so long it may take a handler to learn that its job is cancelled
-_REFUSAL_TIME = 60.0  # seconds for which PROGRESS is left out after a node has refused it
 _IDLE_TIME = 2.0  # seconds without a job after which the thread ends, so that it keeps no dropped client alive
 _REPORT_PAUSE_MAX = 1.0  # after an outage, a report should arrive before the job is delivered again
 
@@ -46,16 +44,15 @@ class Lease:
         self.until = now + _USUAL  # RETRY is not known until WORKING has answered
         self.sure_until = now + _SHORTEST
         self.next = now + _FIRST_BEAT
-        self.last = False  # the broker does not prolong it any more
         self.told = False  # lost was called
         self.progress = Progress()
 
     def due(self) -> float:
         """Return the time.monotonic() of the next WORKING."""
-        return self.next if self.last else min(self.next, self.progress.due())
+        return min(self.next, self.progress.due())
 
     def update(self, asked: float, reply: object) -> bool:
-        """Note the reply to WORKING, None for no reply. Return False if the job cannot be kept.
+        """Note the reply to WORKING, which may be an error. Return False if the job cannot be kept.
 
         If the lease runs out while no node answers, WORKING is still repeated: the job may not have
         gone to another worker when a node is back.
@@ -65,10 +62,6 @@ class Lease:
             self.until = self.sure_until = asked + reply
             self.next = asked + min(reply / _BEAT_PARTS, _BEAT_PAUSE_MAX)
         elif reply == 0 or code(reply) == "NOJOB":
-            return False
-        elif code(reply) == "TOOLATE":  # from a node of version 0.2
-            self.next, self.last = self.until, True
-        elif self.last:
             return False
         else:
             self.next = now + _AGAIN
@@ -85,7 +78,6 @@ class Leases:
     def __init__(self, client: Client) -> None:
         self._client = client
         self._inherited: Set[str] = set()  # the jobs of the parent process
-        self._progress_at = 0.0  # time.monotonic() from which PROGRESS is sent again
         self._reset()
 
     def _reset(self) -> None:
@@ -174,14 +166,13 @@ class Leases:
                 return bool(reply)
             refused = action(reply) in (Action.GIVE_UP, Action.OTHER_NODE_IF_ACCEPTED)
             final = not temporary(reply) or time.monotonic() + wait > until or self._last_attempt.is_set()
-            falls_back = otherwise is not None and too_old(reply)
             shorter = with_short_reason(command, reply)
             if shorter:
                 command = shorter
             elif name == "ACKJOB" and words and refused:
                 (drop_result if words[0] == "RESULT" else _drop_failure)(job, reply)
                 command = [name]
-            elif words[:1] == ["GROUP"] and not temporary(reply) and not falls_back:
+            elif words[:1] == ["GROUP"] and not temporary(reply):
                 log.error("%sjob %s is postponed without its group: %s", task_prefix(job), job, reply, exc_info=reply)
                 command = [name, *words[1:]]
             elif otherwise and refused:
@@ -231,32 +222,16 @@ class Leases:
                 return
             self._client.keep_alive(lease.job for lease in due)
             asked = time.monotonic()
-            replies: List[object] = [None] * len(due)
-            ask = [i for i, lease in enumerate(due) if not lease.last]
-            if ask:
-                # Leave time to ask another node before the first lease ends, unless that is too late.
-                left = min((due[i].sure_until - asked for i in ask if due[i].sure_until > asked), default=ANSWER_TIME)
-                answers = self._renew([due[i] for i in ask], max(_BEAT_TIME_MIN, min(left / 2, ANSWER_TIME)))
-                for i, answer in zip(ask, answers):
-                    replies[i] = answer
-            self._note(due, asked, replies)
+            # Leave time to ask another node before the first lease ends, unless that is too late.
+            left = min((lease.sure_until - asked for lease in due if lease.sure_until > asked), default=ANSWER_TIME)
+            self._note(due, asked, self._renew(due, max(_BEAT_TIME_MIN, min(left / 2, ANSWER_TIME))))
 
     def _renew(self, leases: List[Lease], limit: float) -> List[object]:
-        """Send WORKING, and return the replies. A lease is renewed even if its progress is refused."""
+        """Send WORKING, and return the replies."""
         now = time.monotonic()
         with self._changed:
-            options = [lease.progress.option(now) for lease in leases]
-        if now < self._progress_at:
-            options = [()] * len(leases)
-        replies = self._client._tell_each(
-            [("WORKING", lease.job, *option) for lease, option in zip(leases, options)], limit)
-        refused = [i for i, reply in enumerate(replies) if options[i] and _may_concern_progress(reply)]
-        if refused:
-            log.warning("jobs show no progress for a minute; it needs version 0.6: %s", replies[refused[0]])
-            self._progress_at = now + _REFUSAL_TIME
-            for i, reply in zip(refused, self._client.tell("WORKING", [leases[i].job for i in refused], limit=limit)):
-                replies[i] = reply
-        return replies
+            commands = [("WORKING", lease.job, *lease.progress.option(now)) for lease in leases]
+        return self._client._tell_each(commands, limit)
 
     def _wait(self) -> List[Lease]:
         """Wait until leases are due, and return them; none if the thread should end."""
@@ -293,12 +268,5 @@ class Leases:
             lease.lost()
 
 
-def _may_concern_progress(reply: object) -> bool:
-    return action(reply) is Action.GIVE_UP and code(reply) not in ("NOJOB", "TOOLATE", "NOPERM")
-
-
 def _drop_failure(job: str, error: Exception) -> None:
-    if too_old(error):
-        warn_of_old_node("a job that has failed for good counts as done")
-    else:
-        log.error("%sjob %s has failed, but is acknowledged as done: %s", task_prefix(job), job, error, exc_info=error)
+    log.error("%sjob %s has failed, but is acknowledged as done: %s", task_prefix(job), job, error, exc_info=error)

@@ -7,7 +7,7 @@ from typing import Optional
 from .._connections.node import Command
 
 _BYTES_MAX = 8192
-_FIRST_LINE_MAX = 512  # bytes; all that a node of version 0.3 takes
+_FIRST_LINE_MAX = 512  # bytes
 _PART_MAX = _BYTES_MAX // 2  # bytes of a frame and the message after it, which must leave room for other frames
 
 _LINE_BREAK = re.compile(r"\r\n|\r|\n")
@@ -59,10 +59,7 @@ def shorten(reason: str) -> bytes:
 
 
 def with_short_reason(command: Command, refusal: Exception) -> Optional[Command]:
-    """Return a command with as much of its reason as every node takes, if the size of that was refused.
-
-    Version 0.3 refuses a long reason, and so does a node whose max-job-size is smaller.
-    """
+    """Return a command with only the start of its reason, if a node with a small max-job-size has refused that."""
     for i, (option, text) in enumerate(zip(command, command[1:])):
         if option not in ("REASON", "FAILED") or not isinstance(text, bytes):
             continue
