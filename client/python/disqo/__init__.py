@@ -13,17 +13,19 @@ The subpackages whose names begin with an underscore are private, and change wit
 import disqo.testing as testing
 
 from ._steps.cursor import Cursor
+from ._tasks.calls import Call
 from .app import App
 from .client import Client
 from .errors import (AddError, DisqoError, NotEnoughCopies, OutOfMemory, QueueFull, QueuePaused, TaskDead, TaskGone,
                      Unanswered, Unreachable, WaitTimeout)
+from .job import Job
 from .results import Outcome
-from .task import Call, Task
+from .task import Task
 from .task_context import RunningTask, current_task
 from .task_format import Counts, FailedTask, Message
 from .task_handles import BatchHandle, Handle
 from .verdicts import Bury, Fail, Postpone, Retry, StepError, Suspended
-from .worker import Job, Worker
+from .worker import Worker
 
 __all__ = [
     "AddError", "App", "BatchHandle", "Bury", "Call", "Client", "Counts", "Cursor", "DisqoError", "Fail", "FailedTask",

@@ -9,7 +9,7 @@ import os
 import sys
 
 from ._command.console import UsageError
-from ._command.flags import LEVELS, add_flags
+from ._command.flags import add_flags
 from ._command.start import apply_declarations, start_worker
 from .app import App
 from .errors import DisqoError
@@ -24,9 +24,6 @@ def _parser() -> argparse.ArgumentParser:
     add("app", metavar="module:app", help="the module, and the name of the disqo.App in it")
     add("--apply", action="store_true", help="apply the declared schedules and queue settings, and start no worker")
     add_flags(parser)
-    # These abbreviations were unambiguous in version 0.6.
-    add("--log-", "--log", "--lo", "--l", dest="log_level", type=str.upper, choices=LEVELS, help=argparse.SUPPRESS)
-    add("--re", dest="reuse_threads", action="store_true", help=argparse.SUPPRESS)
     return parser
 
 

@@ -23,7 +23,8 @@ from ._tasks.store import BrokerStore
 from ._tasks.worker import TaskWorker
 from .client import Client
 from .errors import InvalidType, InvalidValue
-from .task import Call, P, R, Task, keeping_result
+from ._tasks.calls import Call
+from .task import P, R, Task, keeping_result
 from .task_format import Message
 from .task_handles import BatchHandle
 from .worker import Worker

@@ -34,7 +34,7 @@ from ._kombu.held import Held
 from ._kombu.inbox import Inbox
 from ._kombu.lifetime import Lifetime, lifetime_of
 from ._kombu.message import USUAL_PRIORITY, decode, is_reply, is_result, one_call_key, options, priority, seconds_until
-from ._kombu.options import of_client, warn_of_ignored, without_empty
+from ._kombu.options import of_client, refuse_removed, warn_of_ignored, without_empty
 from ._kombu.routing import Routing
 from ._kombu.turns import Turns
 from ._kombu.url import addresses_of, broker_url as broker_url, extend_kombu  # noqa: F401  for applications
@@ -60,7 +60,7 @@ class Channel(Routing, virtual.Channel):  # type: ignore[misc]
     QoS = Held
     supports_fanout = True
     from_transport_options = virtual.Channel.from_transport_options + (
-        "retry", "highest_first", "held", "keep", "count_retries", "early_ack", "keep_place",
+        "retry", "highest_first", "held", "keep", "early_ack",
         "fanout_patterns", "fanout_prefix", "health_check_interval", "priority_steps", "queue_order_strategy",
         "retry_on_timeout", "socket_timeout", "visibility_timeout")
 
@@ -77,6 +77,9 @@ class Channel(Routing, virtual.Channel):  # type: ignore[misc]
     keep: Optional[float] = None
     """For how many seconds the broker keeps the job of a task after it was acknowledged, as history."""
 
+    early_ack = False
+    """Whether a task without acks_late is acknowledged at its start despite KEEP, MAXTRIES, FAIR or a rate."""
+
     # These mean what they do in kombu's Redis transport.
     fanout_patterns = True
     fanout_prefix: Union[bool, str] = True
@@ -86,16 +89,6 @@ class Channel(Routing, virtual.Channel):  # type: ignore[misc]
     retry_on_timeout = False
     socket_timeout: Optional[float] = None
     visibility_timeout: Optional[float] = None
-
-    count_retries: Optional[bool] = None
-    """Whether a retry after an error counts for MAXTRIES. None means yes, with a warning if that ends a task."""
-
-    early_ack: Optional[bool] = None
-    """Whether a task without acks_late is acknowledged at its start despite KEEP, MAXTRIES, FAIR or a rate. None means
-    no, with a warning."""
-
-    keep_place: Optional[bool] = None
-    """Whether a task that waits without a bound blocks its ORDERED group. None means no, with a warning."""
 
     def __init__(self, connection: Any, **kwargs: Any) -> None:
         super().__init__(connection, **kwargs)
@@ -471,6 +464,7 @@ class Transport(virtual.Transport):  # type: ignore[misc]
     def __init__(self, client: Any, **kwargs: Any) -> None:
         version.warn_if_untested()
         client.transport_options = without_empty(client.transport_options)
+        refuse_removed(client.transport_options)
         super().__init__(client, **kwargs)
         addresses, settings = addresses_of(client), of_client(client, self.tls)
         self.disqo = _shared_client(addresses, settings)

@@ -14,7 +14,7 @@ from ._connections.keys import cancel, cancel_key, find, key_options
 from ._connections.node import ANSWER_TIME, Command, Kept, Node, Release
 from ._connections.nodes import Nodes
 from ._connections.pauses import pauses
-from ._connections.replies import fields as fields
+from ._connections.replies import fields
 from ._connections.settings import Settings
 from ._connections.url import from_environment, takes_url
 from ._worker.handlers import waiting_for

@@ -30,7 +30,6 @@ class Job:
     """Is set when the job was cancelled, another worker may have it, or its time_limit or the time to stop is over.
 
     A handler that has seen it set counts as interrupted, even if it returns: its job goes back to the queue.
-    The worker's ack_on_return changes that.
     """
     kicks: int = 0
     """How often the job has come back from being dead."""

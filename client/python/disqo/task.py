@@ -9,7 +9,7 @@ from datetime import datetime
 from typing import TYPE_CHECKING, Any, Callable, Coroutine, Dict, Generic, Literal, Optional, Tuple, TypeVar
 
 from ._connections.durations import Duration
-from ._tasks.calls import Call as Call
+from ._tasks.calls import Call
 from ._tasks.declarations import Schedule
 from ._tasks.function import Function
 from ._tasks.offload import in_thread

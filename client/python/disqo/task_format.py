@@ -4,7 +4,8 @@ import json
 from dataclasses import dataclass
 from typing import Any, Dict, NamedTuple, NoReturn, Optional, Sequence
 
-from ._tasks.values import Mismatch, codec_for
+from ._tasks.codec import Mismatch
+from ._tasks.values import codec_for
 from .errors import InvalidType, UnreadableTask
 
 

@@ -7,7 +7,7 @@ from ._connections.node import ANSWER_TIME
 from ._tasks.function import Function
 from ._tasks.offload import in_thread
 from ._tasks.store import Store, TaskState, repaired_id
-from ._tasks.values import Mismatch
+from ._tasks.codec import Mismatch
 from ._worker.handlers import Receipt
 from .errors import DisqoError, InvalidValue, TaskDead, TaskGone
 from .results import Outcome

@@ -25,10 +25,9 @@ from ._worker.threads import Threads, Work
 from ._worker.watch import Watch
 from .client import Client
 from .errors import NODE_FAILURES, InvalidType, InvalidValue, own_errors
-from .job import Job as Job, is_suspect as is_suspect, jobs_of as jobs_of
+from .job import Job, is_suspect, jobs_of
 from .results import result_option
-from .verdicts import Bury as Bury, Fail as Fail, Postpone as Postpone  # noqa: F401  released versions have them here
-from .verdicts import Suspended
+from .verdicts import Postpone, Suspended
 
 _FETCH_TIME = 2.0  # seconds; the longest wait of a GETJOB, and so of a worker that stops
 _PAUSE_STEP = 0.1
@@ -70,8 +69,6 @@ class Worker:
         retry is over. It also returns if its connection breaks: then its cancelled is set, and
         another worker may have it.
     round_robin: whether the queues take turns instead.
-    ack_on_return: whether a job is done even if handle returns after it has seen job.cancelled, as in
-        version 0.4. That has no effect if another worker has got the job meanwhile.
     reuse_threads: whether a thread does one job after another. That is faster for short jobs, but a job
         finds what earlier ones have left in a threading.local, such as a session of a database.
     time_limit: after how many seconds a job fails, and its cancelled is set. A coroutine gets CancelledError. A
@@ -88,7 +85,7 @@ class Worker:
         self, client: Client, queues: Union[str, Sequence[str]], handle: Callable[[Job], object],
         *, handlers: int = 1, stop_time: Duration = 30,
         done: Optional[Callable[[Job, float, Optional[BaseException]], object]] = None,
-        held: bool = False, round_robin: bool = False, ack_on_return: bool = False, reuse_threads: bool = False,
+        held: bool = False, round_robin: bool = False, reuse_threads: bool = False,
         time_limit: Optional[Duration] = None, log_outcomes: bool = False,
         on_dead: Optional[Callable[[Job, BaseException], object]] = None,
     ) -> None:
@@ -108,7 +105,6 @@ class Worker:
         self._on_dead = on_dead
         self._held = held
         self._round_robin = round_robin
-        self._ack_on_return = ack_on_return
         self._reuse_threads = reuse_threads
         self._time_limit = time_limit
         self._hook_is_quick = done is None
@@ -122,7 +118,7 @@ class Worker:
         self._leases = Leases(client)
         self._threads = Threads()
         self._acks = Acks(client, self._leases, self._threads)
-        self._endings = Endings(client, self._leases, ack_on_return, log_outcomes)
+        self._endings = Endings(client, self._leases, log_outcomes)
         self._endings.finds_deaths = on_dead is not None
 
     def stop(self) -> None:
@@ -249,10 +245,7 @@ class Worker:
         assert isinstance(job.cancelled, Cancellation)
         job._client = self._client
         job._leases = self._leases
-        if self._ack_on_return:  # a coroutine that sees the cancellation must be able to save its remaining work
-            self._leases.keep(job.delivery, job.cancelled.set)
-        else:
-            self._leases.keep(job.delivery, functools.partial(self._runner.interrupt, job.cancelled))
+        self._leases.keep(job.delivery, functools.partial(self._runner.interrupt, job.cancelled))
         return Entry(job.cancelled)
 
     def _start_all(self, entries: Entries) -> None:
@@ -348,7 +341,7 @@ class Worker:
             self._acknowledge(job, entry, reported.set)
             reported.wait()
         elif interrupted or error is None:
-            self._endings.interruption(job, error, seconds)
+            self._endings.interruption(job, seconds)
         elif self._endings.error(job, error, seconds):
             entry.busy_until = math.inf
             self._call_on_dead(job, error)
@@ -427,7 +420,7 @@ class Worker:
             return
         entry.busy_until = math.inf
         entry.replaced = False
-        if interrupted and error is None and not self._ack_on_return:
+        if interrupted and error is None:
             error = CancelledError("the handler has returned because its job was cancelled")
         start = time.monotonic()
         failure = self._runner.call(functools.partial(self._done, job, seconds, error))

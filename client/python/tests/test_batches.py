@@ -15,8 +15,8 @@ from disqo._tasks.batch_adding import Adder
 from disqo._tasks.batch_keys import KeyBudget
 from disqo._tasks.batch_rounds import Batch
 from disqo._tasks.batch_state import read_state
+from disqo.job import jobs_of
 from disqo.task_format import read_body
-from disqo.worker import jobs_of
 
 pytestmark = pytest.mark.usefixtures("quick_stop")
 

@@ -1,4 +1,4 @@
-"""Celery's failure handlers under MAXTRIES, discarded tasks, and the options for the meanings of version 0.3."""
+"""Celery's failure handlers under MAXTRIES, discarded tasks, early_ack, and the place of a retry."""
 
 import json
 from contextlib import ExitStack
@@ -49,9 +49,6 @@ class Site:
     def run(self, kind: str, action: str) -> Tuple[bytes, str, List[str]]:
         return self.end(self.send(kind, action))
 
-    def warnings(self, option: str) -> int:
-        return self.log.read_text().count(f"option {option} ")
-
 
 @pytest.fixture
 def site(broker: Broker, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Iterator[Site]:
@@ -74,7 +71,7 @@ def test_maxtries_ends_a_task_as_max_retries_does(site: Site, pool: str, right: 
     assert site.end(task) == (b"dead", "FAILURE", TWO_TRIES)
     site.broker.run("KICKJOB", site.job(task, "dead")[b"id"])
     assert site.end(task) == (b"dead", "FAILURE", TWO_TRIES * 2)
-    assert (site.warnings("count_retries"), site.warnings("early_ack")) == (1, 1)
+    assert site.log.read_text().count("Set MAXTRIES above max_retries") == 1
 
 
 def test_maxtries_ends_a_task_that_loses_its_process(site: Site) -> None:
@@ -105,30 +102,16 @@ def test_a_discarded_task_does_not_open_the_breaker(site: Site) -> None:
     assert site.run("manual", "raise")[0] == b"failed"
 
 
-def test_retries_need_not_count(site: Site) -> None:
-    site.start("MAXTRIES 2", count_retries=False, early_ack=False)
-    assert site.run("manual", "retry") == (b"failed", "FAILURE", ["run", "on_retry"] * 2 + TWO_TRIES)
-    assert (site.warnings("count_retries"), site.warnings("early_ack")) == (0, 0)
-
-
 @pytest.mark.parametrize("settings, state", [("MAXTRIES 2 FAIR", "finished"), ("ACTIVE 1", "active")])
 def test_early_ack(site: Site, settings: str, state: str) -> None:
     site.start(settings, early_ack=True)
     task = site.send("manual", "hang")
     until(lambda: site.tasks.notes(task), "the task runs")
-    assert site.job(task, state) and not site.warnings("early_ack")
+    assert site.job(task, state)
 
 
-def test_a_wait_without_a_bound_yields_with_a_warning(site: Site) -> None:
+def test_a_wait_without_a_bound_yields(site: Site) -> None:
     site.start("ORDERED")
     site.send("endless", "wait")
     site.send("endless", "wait")
-    assert (site.run("manual", "succeed")[0], site.warnings("keep_place")) == (b"done", 1)
-
-
-def test_keep_place(site: Site) -> None:
-    site.start("ORDERED", keep_place=True)
-    site.job(site.send("endless", "wait"), "delayed")
-    blocked = site.send("manual", "succeed")
-    site.end(site.tasks.app.tasks["manual"].apply_async(("succeed",), MessageGroupId="other").id)
-    assert (site.tasks.notes(blocked), site.warnings("keep_place")) == ([], 0)
+    assert site.run("manual", "succeed")[0] == b"done"

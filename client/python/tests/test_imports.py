@@ -1,13 +1,10 @@
-"""The modules of the package import each other in one direction, and the released ones stay where they are."""
+"""The modules of the package import each other in one direction."""
 
 import ast
 from graphlib import TopologicalSorter
-from importlib import import_module
 from importlib.util import resolve_name
 from pathlib import Path
 from typing import Iterator
-
-import pytest
 
 import disqo
 
@@ -34,22 +31,3 @@ def test_no_import_cycle() -> None:
     graph = {name_of(file): set(imports(file)) for file in (ROOT / "disqo").rglob("*.py")}
     assert "disqo._celery.outcomes" in graph["disqo._celery.worker"], "lazy imports count"
     TopologicalSorter(graph).prepare()  # raises a CycleError that names the modules
-
-
-@pytest.mark.parametrize("module, names", [
-    ("app", "App"),
-    ("celery", "Channel TLSTransport Transport progress raise_if_cancelled"),
-    ("client", "Client"),
-    ("errors", "AddError DisqoError NotEnoughCopies OutOfMemory QueueFull QueuePaused TaskDead TaskGone Unanswered "
-               "Unreachable WaitTimeout"),
-    ("kombu_plugin", "serializer"),
-    ("results", "Outcome"),
-    ("task", "Call Task"),
-    ("task_context", "RunningTask current_task"),
-    ("task_format", "Counts Message"),
-    ("task_handles", "BatchHandle Handle"),
-    ("testing", "Capture capture"),
-    ("worker", "Bury Fail Job Postpone Worker"),
-])
-def test_released_names_stay_in_their_modules(module: str, names: str) -> None:
-    assert set(names.split()) <= set(dir(import_module(f"disqo.{module}")))

@@ -357,12 +357,22 @@ def test_message_with_retry_0_is_added_again_unless_its_consumer_has_got_it(brok
 
 
 def test_empty_settings_are_not_set(broker: Broker) -> None:
-    names = "retry", "keep", "socket_timeout", "polling_interval", "discover", "priority_steps", "count_retries"
+    names = "retry", "keep", "socket_timeout", "polling_interval", "discover", "priority_steps", "early_ack"
     with Connection(f"disqo://:@{broker.address}/", alternates=[""], ssl={},
                     transport_options=dict.fromkeys(names, "")) as connection:
         send(connection, "q", "x")
-        assert connection.default_channel.count_retries is None
+        assert connection.default_channel.early_ack is False
     assert broker.show(broker.run("QPEEK", "q", 1)[0][1])[b"retry"] == 60
+
+
+@pytest.mark.parametrize("option", ["count_retries", "keep_place"])
+def test_a_removed_option_is_an_error(broker: Broker, option: str) -> None:
+    for value in True, False, None:
+        with pytest.raises(ValueError, match=f"remove the transport option {option}"):
+            send(Connection(f"disqo://{broker.address}", transport_options={option: value}), "q", "x", retry=True)
+    with pytest.raises(TypeError, match=option):
+        Connection(f"disqo://{broker.address}?{option}=true")
+    assert broker.jobs() == 0
 
 
 def test_refusal_is_an_error_of_both_packages(broker: Broker, connect: Connect) -> None:

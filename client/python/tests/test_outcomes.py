@@ -11,6 +11,7 @@ from test_celery import _load, _worker
 from test_groups import job_ids
 
 import disqo
+from disqo._connections.replies import fields
 
 GENEROUS = {setting.split()[0].lower(): setting for setting in (
     "TTL 3600", "RETRY 600", "MAXTRIES 100", "BACKOFF 1 1", "KEEP 3600", "ONEXPIRE dead", "MAXJOBS 1000",
@@ -124,7 +125,7 @@ def test_connections_of_the_worker_have_its_name(site: Site) -> None:
 
 
 def nacks(site: Site, queue: str) -> int:
-    return int(disqo.client.fields(site.broker.run("QSTAT", queue, "FULL") or []).get("nacked", 0))
+    return int(fields(site.broker.run("QSTAT", queue, "FULL") or []).get("nacked", 0))
 
 
 def test_killed_processes(site: Site) -> None:
@@ -201,7 +202,7 @@ def test_only_failures_open_the_breaker(site: Site) -> None:
         site.send("fragile", *actions, kind="late")
         site.drain("fragile")
     site.send("fragile")
-    assert disqo.client.fields(site.broker.run("QSTAT", "fragile", "FULL"))["waits-for"] == b"breaker"
+    assert fields(site.broker.run("QSTAT", "fragile", "FULL"))["waits-for"] == b"breaker"
 
 
 def test_a_quota_refuses_only_new_work(site: Site) -> None:

@@ -151,9 +151,9 @@ def test_a_retiring_worker_finishes_the_task(app: disqo.App) -> None:
     assert ran == ["a", "b"]
 
 
-@pytest.mark.parametrize("looks, ack_on_return, saved", [(True, False, []), (True, True, ["a"]), (False, False, ["a"])])
+@pytest.mark.parametrize("looks, saved", [(True, []), (False, ["a"])])
 def test_a_step_that_has_seen_its_cancellation_is_not_saved(
-        broker: Broker, app: disqo.App, looks: bool, ack_on_return: bool, saved: List[str]) -> None:
+        broker: Broker, app: disqo.App, looks: bool, saved: List[str]) -> None:
     def work(cancelled: Any) -> None:
         worker.stop()
         assert cancelled.wait(30) if looks else until(lambda: cancelled.since, "the stop time is over")
@@ -165,7 +165,7 @@ def test_a_step_that_has_seen_its_cancellation_is_not_saved(
         task.step("b", lambda: 1)
 
     job = long.enqueue().id
-    worker = app.worker(stop_time=0, ack_on_return=ack_on_return)
+    worker = app.worker(stop_time=0)
     worker.run()
     assert when(broker, job, "queued")[b"tries"] == 0 and list(steps_of(broker, job)) == saved
 

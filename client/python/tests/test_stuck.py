@@ -131,22 +131,19 @@ def test_a_coroutine_that_another_holds_up_uses_no_try(broker: Broker, client: d
     assert broker.show(job)[b"tries"] == 0 and broker.show(job)[b"state"] != b"dead"
 
 
-@pytest.mark.parametrize("ack_on_return", [False, True])
-def test_cancelling_interrupts_a_coroutine(client: disqo.Client, hang: Hang, ack_on_return: bool) -> None:
+def test_cancelling_interrupts_a_coroutine(client: disqo.Client, hang: Hang) -> None:
     ends: List[Any] = []
 
     async def handle(job: disqo.Job) -> None:
         hang(job)
-        while not (ack_on_return and job.cancelled.is_set()):
-            await asyncio.sleep(0.01)
-        await asyncio.sleep(0.01)  # saves its remaining work
+        await asyncio.Event().wait()
 
     job = client.add("q", "slow")
-    with working(client, "q", handle, ack_on_return=ack_on_return, done=lambda job, _, error: ends.append(error)):
+    with working(client, "q", handle, done=lambda job, _, error: ends.append(error)):
         until(lambda: hang.started, "the job runs")
         assert client.cancel(job)
         until(lambda: ends, "the handler has ended")
-    assert ends == [None] if ack_on_return else isinstance(ends[0], asyncio.CancelledError)
+    assert isinstance(ends[0], asyncio.CancelledError)
 
 
 @pytest.mark.parametrize("stop_time, signals", [(0.5, [signal.SIGTERM]), (600, [signal.SIGINT, signal.SIGINT])])

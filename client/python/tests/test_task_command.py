@@ -52,6 +52,7 @@ def test_running_task_ends_after_sigterm(broker: Broker, tmp_path: Path) -> None
     ("mailer:ap", 2, "no attribute ap"), ("mailer:send", 2, "must be a disqo.App"),
     ("broken:app", 1, "No module named 'not_installed'"), ("mailer:app --queues a,", 2, "names of its queues"),
     ("mailer:app --handlers 0", 2, "at least 1"), ("mailer:app", 1, "worker cannot work"),
+    ("mailer:app --reuse-threads", 2, "unrecognized"), ("mailer:app --re", 2, "unrecognized"),
 ])
 def test_errors(broker: Broker, tmp_path: Path, words: str, status: int, message: str) -> None:
     broker.run("ACL", "SETUSER", "default", "-getjob")

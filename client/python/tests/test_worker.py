@@ -6,6 +6,7 @@ import sys
 import threading
 import time
 from contextlib import contextmanager
+from functools import partial
 from pathlib import Path
 from typing import Any, Callable, ContextManager, Iterator, List
 
@@ -135,21 +136,26 @@ def test_handler_hears_that_its_lease_is_lost(broker: Broker) -> None:
             assert cancelled.wait(90)
 
 
-@pytest.mark.parametrize("ack_on_return, redelivered, left", [(False, False, 1), (True, False, 0), (True, True, 1)])
-def test_ack_on_return(broker: Broker, ack_on_return: bool, redelivered: bool, left: int) -> None:
+def test_a_handler_that_has_seen_its_cancellation_is_not_done(broker: Broker) -> None:
     def handle(job: disqo.Job) -> None:
         worker.stop()
-        if redelivered:
-            broker.run("NACK", job.id)
-            broker.run("GETJOB", "WITHTOKEN", "FROM", "q")
-        job.cancelled.set()
-        assert job.cancelled.is_set()
+        assert job.cancelled.wait(90)
 
     with disqo.Client(broker.address) as client:
-        client.add("q", "x")
-        worker = disqo.Worker(client, "q", handle, ack_on_return=ack_on_return)
+        job = client.add("q", "x")
+        worker = disqo.Worker(client, "q", handle, stop_time=0)
         worker.run()
-    assert broker.jobs() == left
+    assert [broker.show(job)[name] for name in (b"state", b"tries")] == [b"queued", 0]
+
+
+@pytest.mark.parametrize("option", ["ack_on_return", "reuse_threads"])
+def test_an_unknown_option_is_an_error(option: str) -> None:
+    client = disqo.Client()
+    for make in partial(disqo.Worker, client, "q", print), partial(disqo.App(client).worker, "q"), disqo.Client:
+        with pytest.raises(TypeError, match=option):
+            make(**{option: False})
+    with pytest.raises(ValueError, match=option):
+        disqo.Client(f"disqo://127.0.0.1?{option}=false")
 
 
 def test_no_node() -> None:

@@ -9,7 +9,7 @@ from typing import Any, Dict, NamedTuple
 from .._kombu.message import seconds_until
 from .._worker.failures import show
 from ..client import Client
-from ..worker import Job
+from ..job import Job
 
 _COUNTERS = "disqo_counters"  # the property of a message
 _EARLY = 2.0  # seconds before its eta. The broker queues a job up to one second early, and clocks differ.

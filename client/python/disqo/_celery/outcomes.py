@@ -25,7 +25,7 @@ from .._worker.leases import Fallback, repeats
 from .._worker.reasons import describe, reason_of, shorten, trace_of, with_trace
 from ..client import SECONDS_MAX
 from ..errors import DisqoError, temporary
-from . import attempts, chords, keys, maxtries, outbox, process, retries, running
+from . import attempts, keys, maxtries, outbox, process, retries, running
 from .carrier import carry
 from .maxtries import Limit
 from .outbox import Step
@@ -48,7 +48,7 @@ def on_received(sender: Any, request: Any, **_: Any) -> None:
     request.execute_using_pool = functools.partial(_start, weakref.ref(request))
     settings = channel._client.settings(channel._prefix + queue)
     keeps_job = request.task.acks_late or keys.keying(request.message.properties).keeps_job
-    if keeps_job or _defers_early_ack(channel, queue, settings) or _cannot_run(request.task, sender.pool):
+    if keeps_job or _defers_early_ack(channel, settings) or _cannot_run(request.task, sender.pool):
         _Delivery(request, queue, settings, prefetches=sender.prefetch_multiplier != 1).watch()
 
 
@@ -72,16 +72,12 @@ def _cannot_run(task: Any, pool: Any) -> bool:
     return is_async and type(pool).__module__.startswith("celery.") and task.__class__.__call__ is Task.__call__
 
 
-def _defers_early_ack(channel: Any, queue: str, settings: Dict[str, Any]) -> bool:
+def _defers_early_ack(channel: Any, settings: Dict[str, Any]) -> bool:
     """Whether the tasks of a queue keep their jobs even without acks_late."""
     if attempts.is_strict(settings):
         return True
-    causes = ["the option keep"] if channel.keep else sorted(name.upper() for name in settings.keys() - _INDIFFERENT)
-    if causes and channel.early_ack is None:
-        warn_once(f"because of {', '.join(causes)}, a task of queue {queue} runs again if its worker is killed, even "
-                  "without acks_late. Set the transport option early_ack to True to prevent that, as in version 0.3, "
-                  "or to False to accept it")
-    return bool(causes) and not channel.early_ack
+    needs_outcome = bool(channel.keep or settings.keys() - _INDIFFERENT)
+    return needs_outcome and not channel.early_ack
 
 
 class _Delivery:
@@ -96,14 +92,13 @@ class _Delivery:
         self._held: Held = self._channel.qos
         self._tag: str = request.message.delivery_tag
         self._properties: Dict[str, Any] = request.message.properties
-        self._counts_retries = self._channel.count_retries in (None, True) or attempts.is_strict(settings)
         self._error: Any = None  # what the task has raised
         self._info: Any = None  # the ExceptionInfo of that error, if there is one
 
     def watch(self) -> None:
         """Take over the acknowledgement."""
         request = self._request
-        retries.expect(self._properties, self._queue, self._counts_retries)
+        retries.expect(self._properties, self._queue)
         request._on_ack = self._on_ack
         request._on_reject = self._on_reject
         request.on_success = functools.partial(self._on_return, request.on_success)
@@ -208,7 +203,8 @@ class _Delivery:
 
     def _end_last_try(self, attempt: Attempt, limit: Limit, failure: Optional[str]) -> None:
         """End a task whose retry is beyond MAXTRIES. The dead job keeps that retry for KICK."""
-        self._warn_of_limit(limit)
+        warn_once(f"MAXTRIES {limit.tries} of queue {self._queue} ends tasks that have retries left. "
+                  "Set MAXTRIES above max_retries")
         is_retry = isinstance(self._error, Retry)
         recovered = failure is None or is_retry  # by catching the error of retry()
         if attempt.given_up and recovered:
@@ -221,14 +217,6 @@ class _Delivery:
             self._give_back(attempt, 0, self._times(attempt), lambda _: burial)
         else:
             self._held.finish(self._tag, *burial)
-
-    def _warn_of_limit(self, limit: Limit) -> None:
-        if self._channel.count_retries:
-            return
-        advice = "Set MAXTRIES above max_retries"
-        if not attempts.is_strict(self._settings):
-            advice += ", or the transport option count_retries to False to leave retries to Celery, as in version 0.3"
-        warn_once(f"MAXTRIES {limit.tries} of queue {self._queue} ends tasks that have retries left. {advice}")
 
     def _failure(self) -> Optional[str]:
         """Return why the task has failed, or None. A revoked task says nothing about the health of its queue."""
@@ -248,8 +236,7 @@ class _Delivery:
         if isinstance(reply, Exception):
             self._held.finish(self._tag, *as_new_job(reply))
         else:
-            counted = attempt if self._counts_retries else attempt._replace(error=None)
-            self._give_back(counted, 0, self._times(attempt), as_new_job)
+            self._give_back(attempt, 0, self._times(attempt), as_new_job)
 
     def _times(self, attempt: Attempt) -> Command:
         lifetime = self._channel._lifetime(self._settings)
@@ -330,15 +317,7 @@ class _Delivery:
         """Whether the job stays ahead of later ones. A task that waits may be waiting for one of them."""
         if "ordered" not in self._settings:
             return bool(attempt.error and self._properties.get(GROUP))
-        if attempt.error or attempt.bounded:
-            return True
-        if chords.is_poll(attempt.message):
-            return False
-        if self._channel.keep_place is None:
-            warn_once(f"a task that waits without a bound goes to the end of its group in queue {self._queue}. Set the "
-                      "transport option keep_place to True to keep the order, as in version 0.3, or to False to "
-                      "accept that")
-        return bool(self._channel.keep_place)
+        return bool(attempt.error or attempt.bounded)
 
 
 def _delay(attempt: Attempt) -> int:

@@ -10,7 +10,7 @@ from typing import Any, Dict
 from .._kombu.held import Held
 from .._kombu.message import seconds_until
 from .._worker.leases import repeats
-from ..worker import Job
+from ..job import Job
 from . import process, tasks
 
 _SHORT_WAIT = 1.0  # seconds; the broker has no shorter delay

@@ -25,8 +25,8 @@ from ..errors import Action, DisqoError, QueueFull, action, code
 from . import attempts, calls, chords, maxtries, tasks
 from .maxtries import Exhausted, Limit
 
-# The property of a task that keeps its job: its queue, the name of the file for its retry, and whether a retry after
-# an error uses a try. Celery passes properties to the process that runs the task.
+# The property of a task that keeps its job: its queue, and the name of the file for its retry. Celery passes
+# properties to the process that runs the task.
 _KEPT = "disqo_kept"
 _UNSENT = ".unsent"  # the suffix of the empty file
 _STEPS = ".steps"  # the suffix of the file with a step on each line
@@ -62,9 +62,9 @@ class Attempt(NamedTuple):
     given_up: bool = False  # whether retry() has told the task so
 
 
-def expect(properties: Dict[str, Any], queue: str, counts: bool) -> None:
+def expect(properties: Dict[str, Any], queue: str) -> None:
     """Let a delivered task hand over its retry, if that goes to the same queue."""
-    properties[_KEPT] = [queue, uuid4().hex, counts]
+    properties[_KEPT] = [queue, uuid4().hex]
 
 
 def unmarked(properties: Dict[str, Any]) -> Dict[str, Any]:
@@ -78,7 +78,7 @@ def hand_over(client: Client, prefix: str, queue: str, message: Dict[str, Any]) 
     It raises Exhausted if the job has no try left for that retry.
     """
     properties = tasks.running().properties if tasks.is_retry(message) else {}
-    kept_in, name, counts = properties.get(_KEPT, (None, "", False))
+    kept_in, name = properties.get(_KEPT, (None, ""))
     if kept_in != queue:
         return False
     error = calls.retry_error()
@@ -86,7 +86,7 @@ def hand_over(client: Client, prefix: str, queue: str, message: Dict[str, Any]) 
     # The error of retry(exc=...) has no traceback if it was never raised.
     reason = None if error is None else with_trace(describe(error), trace_of(error) or calls.retry_stack())
     limit = None
-    if reason and counts:
+    if reason:
         tries = attempts.counters(properties).tries
         limit = maxtries.reached(client, prefix + queue, properties["delivery_tag"], tries)
     given_up = limit is not None and calls.retry_can_give_up()

@@ -13,7 +13,8 @@ from typing import Any, Dict, Iterator
 
 from .._kombu.message import decode
 from .._kombu.options import warn_once
-from ..client import Client, fields
+from .._connections.replies import fields
+from ..client import Client
 from ..errors import DisqoError, temporary
 from . import carrier, tasks
 

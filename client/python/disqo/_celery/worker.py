@@ -10,11 +10,11 @@ from operator import attrgetter
 from typing import Any, Dict, Iterator, List
 from uuid import uuid4
 
+from .._connections.replies import fields
 from .._worker.job_log import keep_enabled, log
-from ..client import Client, fields
+from ..client import Client
 from ..errors import DisqoError
 from . import admission, maxtries, outbox, process, revoked
-from .cancel import cancel as cancel  # noqa: F401  released versions have it here
 
 _LISTED_MAX = 10_000  # tasks of a queue at one node; the worker starts no task while it lists them
 _CLAIM_TIME = 10  # seconds in which all workers have got a control command

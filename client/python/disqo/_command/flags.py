@@ -7,7 +7,7 @@ from typing import List, Tuple
 
 from .console import UsageError
 
-LEVELS = ["DEBUG", "INFO", "WARNING", "ERROR"]
+_LEVELS = ["DEBUG", "INFO", "WARNING", "ERROR"]
 
 
 def _names(text: str) -> List[str]:
@@ -30,6 +30,7 @@ def _size(text: str) -> int:
 
 def add_flags(parser: argparse.ArgumentParser) -> None:
     """Add all flags of a worker to a parser."""
+    parser.allow_abbrev = False  # an abbreviation changes its meaning when flags come and go
     add = parser.add_argument
     add("--queues", type=_names, metavar="A,B", help="in order of preference (default: all queues of tasks, in turns)")
     add("--round-robin", action="store_true", help="let the queues in --queues take turns")
@@ -44,7 +45,7 @@ def add_flags(parser: argparse.ArgumentParser) -> None:
     add("--reload", action="store_true", help="restart when the code changes, for development")
     add("--http", type=_address, metavar="HOST:PORT", help="serve /healthz and /metrics, without a login")
     add("--log-outcomes", action="store_true", help="log how each task has ended, and its duration")
-    add("--log-level", type=str.upper, default="INFO", choices=LEVELS)
+    add("--log-level", type=str.upper, default="INFO", choices=_LEVELS)
 
 
 def check_flags(args: argparse.Namespace) -> None:

@@ -6,6 +6,7 @@ from typing import Any, Dict, Iterable
 
 from kombu.utils.imports import symbol_by_name
 
+from ..errors import InvalidValue
 from .url import flags_of
 
 log = logging.getLogger("disqo")
@@ -32,6 +33,12 @@ _WHY_NOT = {
         "unacked_restore_interval", "unacked_restore_throttle"), _NO_KEYS),
 }
 
+# Other unknown options only cause a warning, because each version of kombu and Celery has some of its own.
+_REMOVED = {
+    "count_retries": "a retry after an error always counts for MAXTRIES, so set that above max_retries, or not at all",
+    "keep_place": "a retry without an error keeps its place in an ORDERED group only if its task has max_retries",
+}
+
 
 @functools.lru_cache(maxsize=1024)
 def warn_once(text: str) -> None:
@@ -42,6 +49,13 @@ def warn_once(text: str) -> None:
 def without_empty(options: Dict[str, Any]) -> Dict[str, Any]:
     """Return the transport options that are set. None is a value for some, such as max_retries."""
     return {name: value for name, value in options.items() if value != "" and (name, value) != ("retry", None)}
+
+
+def refuse_removed(options: Dict[str, Any]) -> None:
+    """Raise InvalidValue for an option that no longer exists."""
+    for name, advice in _REMOVED.items():
+        if name in options:
+            raise InvalidValue(f"remove the transport option {name}: {advice}")
 
 
 def warn_of_ignored(options: Dict[str, Any], of_channel: Iterable[str], retry: int) -> None:

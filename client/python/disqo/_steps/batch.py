@@ -7,7 +7,7 @@ from typing import Any, Iterable, Optional
 
 from .._tasks.calls import Call, checked_calls
 from .._tasks.offload import in_thread
-from .._tasks.values import Mismatch
+from .._tasks.codec import Mismatch
 from .._worker.handlers import is_unfinished
 from ..errors import DisqoError, OutOfMemory, QueueFull, QueuePaused, TaskDead, temporary
 from ..results import Outcome

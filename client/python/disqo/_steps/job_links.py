@@ -24,13 +24,12 @@ class JobLink(Link):
 
     can_sleep = True
 
-    def __init__(self, job: Job, registry: Registry, ack_on_return: bool = False) -> None:
+    def __init__(self, job: Job, registry: Registry) -> None:
         assert isinstance(job.cancelled, Cancellation)
         super().__init__(job.id)
         self._queue = job.queue
         self._cancellation = job.cancelled
         self._registry = registry
-        self._ack_on_return = ack_on_return
 
     def check_context(self) -> None:
         pass
@@ -39,8 +38,7 @@ class JobLink(Link):
         return self._cancellation.since is not None
 
     def is_interrupted(self, awaited: bool) -> bool:
-        has_given_up = self._cancellation.seen and not self._ack_on_return
-        return has_given_up or (awaited and self._cancellation.interrupts)
+        return self._cancellation.seen or (awaited and self._cancellation.interrupts)
 
     def add_batch(self, order: BatchOrder) -> Tuple[str, bool]:
         queue = self._queue if order.queue is None else order.queue
@@ -55,8 +53,8 @@ class JobLink(Link):
 class WorkerLink(JobLink):
     """A delivery of a worker."""
 
-    def __init__(self, job: Job, registry: Registry, ack_on_return: bool, client: Client, shift: Shift) -> None:
-        super().__init__(job, registry, ack_on_return)
+    def __init__(self, job: Job, registry: Registry, client: Client, shift: Shift) -> None:
+        super().__init__(job, registry)
         self._delivery = job.delivery
         self._client = client
         self._shift = shift

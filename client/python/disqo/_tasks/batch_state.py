@@ -7,7 +7,8 @@ from typing import Any, Dict, Iterable, List, Optional, Tuple
 from ..errors import UnreadableTask
 from ..task_format import Counts, write_body
 from .options import KEY_OPTIONS, Options
-from .values import Mismatch, codec_for
+from .codec import Mismatch
+from .values import codec_for
 
 BATCH_TASK = "disqo.batch"
 TASKS_MAX = 10_000

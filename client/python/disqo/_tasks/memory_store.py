@@ -23,7 +23,8 @@ from ..errors import DisqoError, InvalidValue, UnreadableTask
 from ..results import Outcome, result_option
 from ..task_format import COUNTS, Counts, FailedTask, read_body, to_json, with_counts
 from ..verdicts import Suspended
-from ..worker import Job, Postpone
+from ..job import Job
+from ..verdicts import Postpone
 from .batch_state import BATCH_TASK, FAILED_MAX, Part, read_state
 from .declarations import Declarations, Schedule
 from .django_connections import loaded_asgiref

@@ -8,7 +8,7 @@ from collections import abc
 from enum import Enum
 from typing import Any, Collection, Dict, NoReturn, Optional, Tuple, Union, get_args, get_origin, get_type_hints
 
-from .codec import Codec, Mismatch as Mismatch, deferred, expect, expect_exactly, parsed
+from .codec import Codec, Mismatch, deferred, expect, expect_exactly, parsed
 from .containers import JSON, SUPPORTED, dict_of, list_of, record, row, tuple_of
 from .models import is_model, model_codec
 from .scalars import SCALARS, plain

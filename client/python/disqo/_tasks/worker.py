@@ -15,9 +15,10 @@ from .._worker.failures import show
 from .._worker.job_log import log
 from ..client import Client
 from ..errors import DisqoError, UnreadableTask
+from ..job import Job
 from ..task_format import Body, read_body
 from ..verdicts import Bury, Postpone
-from ..worker import Job, Worker
+from ..worker import Worker
 from .batch_follower import Follower
 from .batch_rounds import Batch, is_ordered
 from .batch_state import BATCH_TASK, read_state, write_state
@@ -76,7 +77,7 @@ class TaskWorker(Worker):
             return  # the handler raises it again
         job._task = body.task
         job._is_batch = body.task == BATCH_TASK
-        link = WorkerLink(job, self._registry, self._ack_on_return, self._client, self._shift)
+        link = WorkerLink(job, self._registry, self._client, self._shift)
         job._journal = Journal(job.body, link)
 
     def _run_task(self, job: Job) -> None:

@@ -11,7 +11,6 @@ from .._steps.journal import Ending
 from ..client import Client
 from ..errors import DisqoError, UnreadableTask
 from ..job import Job
-from ..results import result_option
 from ..verdicts import Bury, Fail, Postpone, Retry
 from .failures import Fate, await_deploy, bury, fail, give_back, postpone, put_off, retry, suspend
 from .job_log import log, printable
@@ -37,13 +36,12 @@ def _whole(seconds: float) -> int:
 class Endings:
     """The methods that report a job return whether it has failed for good. That is known only with finds_deaths."""
 
-    def __init__(self, client: Client, leases: Leases, ack_on_return: bool, log_outcomes: bool) -> None:
+    def __init__(self, client: Client, leases: Leases, log_outcomes: bool) -> None:
         self.finds_deaths = False
         self.runs_tasks = False
         self.count: Optional[Callable[[Job, str, float], None]] = None  # gets each run with its outcome and seconds
         self._client = client
         self._leases = leases
-        self._ack_on_return = ack_on_return
         self._log_outcomes = log_outcomes
 
     def note(self, job: Job, outcome: str, seconds: float) -> None:
@@ -64,14 +62,10 @@ class Endings:
         overdue = time.monotonic() - (earlier.cancellation.since or math.inf)
         put_off(self._leases, job.delivery, int(min(max(1, overdue), _PUT_OFF_MAX)))
 
-    def interruption(self, job: Job, error: Optional[BaseException], seconds: float) -> None:
+    def interruption(self, job: Job, seconds: float) -> None:
         """Report a job whose handler has ended because it was cancelled."""
-        if error is None and self._ack_on_return:
-            self.note(job, DONE, seconds)
-            self._leases.finish(job.delivery, "ACKJOB", *result_option(job.delivery, job._result), fenced=True)
-        else:
-            self.note(job, INTERRUPTED, seconds)
-            give_back(self._leases, job.delivery, job._body_for_nack())
+        self.note(job, INTERRUPTED, seconds)
+        give_back(self._leases, job.delivery, job._body_for_nack())
 
     def suspension(self, job: Job, ending: Ending, seconds: float) -> Optional[DisqoError]:
         """Report a task whose steps have ended the delivery. Return the error with which it must fail instead."""

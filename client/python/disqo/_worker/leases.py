@@ -134,8 +134,7 @@ class Leases:
         self.end(job)
         return job not in self._inherited
 
-    def finish(self, job: str, *command: Union[str, bytes, int], otherwise: Optional[Fallback] = None,
-               fenced: bool = False) -> bool:
+    def finish(self, job: str, *command: Union[str, bytes, int], otherwise: Optional[Fallback] = None) -> bool:
         """Send how a job ended to one node after another until one answers. Return whether that changed the job.
 
         A success goes without the token, so that it counts even if it is late. It is repeated until stop_repeating(),
@@ -143,7 +142,6 @@ class Leases:
 
         A result or a failure that no node takes is left out, so that the job does not run again because of it.
         otherwise is called if the broker refuses the command, or has no memory for it.
-        With fenced, a success keeps the token too, so that it cannot end a later delivery.
         """
         until = self.end(job)
         if job in self._inherited:
@@ -152,7 +150,7 @@ class Leases:
         if success or "BODY" in command:
             until = math.inf
         try:
-            return self._tell(job, job.partition(":")[0] if success and not fenced else job, until, command, otherwise)
+            return self._tell(job, job.partition(":")[0] if success else job, until, command, otherwise)
         finally:
             self._client.release(job)
 

@@ -13,7 +13,8 @@ from dataclasses import dataclass, field, replace
 from datetime import datetime, timezone
 from typing import Any, List, Optional, Tuple
 
-from .._tasks.values import Mismatch, codec_for
+from .._tasks.codec import Mismatch
+from .._tasks.values import codec_for
 from .._worker.reasons import describe, trace_of, with_trace
 from ..errors import InvalidValue, TaskDead, UnreadableTask
 from ..task_format import from_json, to_json

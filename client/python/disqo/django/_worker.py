@@ -45,7 +45,7 @@ class DjangoWorker(TaskWorker):
         super().__init__(client, queues, registry, **options)
         for alias, backend in backends().items():
             read_policy(alias, backend.options)  # without the system checks, each task would fail instead
-        self._endings = _Endings(client, self._leases, self._ack_on_return, self._endings._log_outcomes)
+        self._endings = _Endings(client, self._leases, self._endings._log_outcomes)
         self._endings.runs_tasks = True
         self._endings.finds_deaths = self._on_dead is not None or bool(backends())  # for task_finished
 
