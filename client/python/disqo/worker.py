@@ -55,11 +55,14 @@ def _ending_of(job: Job) -> Optional[Ending]:
 
 
 class Worker:
-    """Gets jobs, and calls handle for each in a thread of its own.
+    """Gets jobs, and calls handle for each in another thread.
 
     The job is done when handle returns. If it raises an error, the job comes again, as its
     backoff and maxtries say. Without a backoff, it waits 0, 1, 2, 4 ... up to 300 seconds.
     If handle returns a coroutine or a future, the job ends when that does.
+
+    A thread does one job after another. Each job starts with empty context variables, but finds
+    what earlier ones have left in a threading.local.
 
     queues: their names, in order of preference. A backlog in the first one holds up the others.
     handlers: how many jobs run at once.
@@ -69,8 +72,6 @@ class Worker:
         retry is over. It also returns if its connection breaks: then its cancelled is set, and
         another worker may have it.
     round_robin: whether the queues take turns instead.
-    reuse_threads: whether a thread does one job after another. That is faster for short jobs, but a job
-        finds what earlier ones have left in a threading.local, such as a session of a database.
     time_limit: after how many seconds a job fails, and its cancelled is set. A coroutine gets CancelledError. A
         handler that goes on still counts for handlers, and has succeeded if it returns without having seen that.
     log_outcomes: whether each run is logged at the level INFO, with its outcome and its duration.
@@ -85,7 +86,7 @@ class Worker:
         self, client: Client, queues: Union[str, Sequence[str]], handle: Callable[[Job], object],
         *, handlers: int = 1, stop_time: Duration = 30,
         done: Optional[Callable[[Job, float, Optional[BaseException]], object]] = None,
-        held: bool = False, round_robin: bool = False, reuse_threads: bool = False,
+        held: bool = False, round_robin: bool = False,
         time_limit: Optional[Duration] = None, log_outcomes: bool = False,
         on_dead: Optional[Callable[[Job, BaseException], object]] = None,
     ) -> None:
@@ -105,7 +106,6 @@ class Worker:
         self._on_dead = on_dead
         self._held = held
         self._round_robin = round_robin
-        self._reuse_threads = reuse_threads
         self._time_limit = time_limit
         self._hook_is_quick = done is None
         self._on_start: Optional[Callable[[Entry], None]] = None  # is called just before each handler
@@ -116,8 +116,9 @@ class Worker:
         self._roster = Roster(handlers, self._isolates, self._shift)
         self._watch = Watch(handlers, self._roster, self._shift, self._runner)
         self._leases = Leases(client)
-        self._threads = Threads()
-        self._acks = Acks(client, self._leases, self._threads)
+        self._handler_threads = Threads()  # apart from the others, because each may keep a connection to a database
+        self._report_threads = Threads()
+        self._acks = Acks(client, self._leases, self._report_threads)
         self._endings = Endings(client, self._leases, log_outcomes)
         self._endings.finds_deaths = on_dead is not None
 
@@ -160,7 +161,8 @@ class Worker:
         self._shift.closed = time.monotonic()
         self._watch.close()
         self._leases.close()
-        self._threads.close()
+        self._handler_threads.close()
+        self._report_threads.close()
         self._runner.close()
 
     def _fetch_all(self) -> None:
@@ -252,12 +254,8 @@ class Worker:
         """Give each job a thread. If the process can have no more, give the rest back and raise RuntimeError."""
         jobs = list(entries)
         for i, job in enumerate(jobs):
-            work = functools.partial(self._do, job, entries[job])
             try:
-                if self._reuse_threads:
-                    self._threads.run(work)
-                else:
-                    threading.Thread(target=work, name=f"disqo-{job.id}", daemon=True).start()
+                self._handler_threads.run(functools.partial(self._do, job, entries[job]))
             except RuntimeError:
                 self._leases.give_back([left.delivery for left in jobs[i:]])
                 for left in jobs[i:]:
@@ -379,7 +377,8 @@ class Worker:
     def _release(self, job: Job, entry: Entry) -> None:
         """Let the time limit of a job be now."""
         entry.deadline = time.monotonic()
-        self._threads.run(functools.partial(self._end_overrun, job, entry, "a stuck job blocks the event loop"))
+        reason = "a stuck job blocks the event loop"
+        self._report_threads.run(functools.partial(self._end_overrun, job, entry, reason))
 
     def _end_overrun(self, job: Job, entry: Entry, reason: str) -> None:
         """Cancel a handler at its time limit, and report its job without waiting for it."""

@@ -13,6 +13,8 @@ import pytest
 from asgiref.sync import sync_to_async
 from django.conf import settings
 from django.db import connection, transaction
+from django.urls import get_script_prefix, get_urlconf, set_script_prefix, set_urlconf
+from django.utils import timezone, translation
 
 import databases
 from broker import Broker, until
@@ -68,11 +70,9 @@ def session() -> int:
         return cursor.fetchone()[0]
 
 
-@pytest.mark.parametrize("reuse_threads, max_age", [(False, 0), (False, None), (True, 0)])
-def test_no_connection_is_left(app: disqo.App, database: Database, reuse_threads: bool, max_age: Any,
-                               monkeypatch: pytest.MonkeyPatch) -> None:
+def test_no_connection_is_left(app: disqo.App, database: Database, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr("disqo._worker.threads._IDLE_TIME", 600)
-    connection.settings_dict["CONN_MAX_AGE"] = max_age
+    connection.settings_dict["CONN_MAX_AGE"] = 0
 
     @app.on_run
     def middleware(message: disqo.Message) -> Iterator[None]:
@@ -90,7 +90,7 @@ def test_no_connection_is_left(app: disqo.App, database: Database, reuse_threads
         await sync_to_async(session, thread_sensitive=False)()
         return await asyncio.to_thread(session)
 
-    with working(app, reuse_threads=reuse_threads):
+    with working(app):
         handles = [task.enqueue() for task in [plain, awaiting] * 5]
         assert len({handle.result(60) for handle in handles}) == 10
         await_no_session(database)
@@ -104,12 +104,55 @@ def test_reused_threads_keep_working_connections(app: disqo.App, database: Datab
     def look_up() -> List[int]:
         return [len(connection.queries), session()]
 
-    with working(app, handlers=1, reuse_threads=True):
+    with working(app, handlers=1):
         logged, sessions = zip(*[look_up.enqueue().result(60) for _ in range(20)])
         assert set(logged) == {0}
         assert len(set(sessions)) < 10
         database.sessions("pg_terminate_backend(pid, 10000)")
         assert look_up.enqueue().result(60)[1] not in sessions
+
+
+@pytest.mark.parametrize("kind", ["plain", "awaiting", "in_sync_to_async", "in_thread"])
+def test_a_task_does_not_see_what_another_has_activated(app: disqo.App, database: Database, kind: str) -> None:
+    connection.settings_dict["CONN_MAX_AGE"] = 0
+
+    def active() -> List[Any]:
+        return [translation.get_language(), timezone.get_current_timezone_name(), get_urlconf(), get_script_prefix()]
+
+    def plain() -> List[Any]:
+        found = active()
+        translation.activate("de")
+        timezone.activate("Asia/Tokyo")
+        set_urlconf("tenant.urls")
+        set_script_prefix("/tenant")
+        assert active() == ["de", "Asia/Tokyo", "tenant.urls", "/tenant/"]
+        return found
+
+    async def awaiting() -> List[Any]:
+        return plain()
+
+    async def in_sync_to_async() -> List[Any]:
+        return await sync_to_async(plain)()
+
+    async def in_thread() -> List[Any]:
+        return await asyncio.to_thread(plain)
+
+    task = app.task(maxtries=1)(locals()[kind])
+    with working(app, handlers=1):
+        assert [task.enqueue().result(60) for _ in range(10)] == [active()] * 10
+
+
+def test_a_task_does_not_see_what_another_has_set_in_a_closed_connection(app: disqo.App, database: Database) -> None:
+    connection.settings_dict["CONN_MAX_AGE"] = 0
+
+    @app.task(maxtries=1)
+    def for_tenant() -> bool:
+        found = hasattr(connection, "tenant")
+        connection.tenant = session()
+        return found
+
+    with working(app, handlers=1):
+        assert not any(for_tenant.enqueue().result(60) for _ in range(10))
 
 
 @pytest.mark.parametrize("begin", [
@@ -125,7 +168,7 @@ def test_open_transaction_is_rolled_back(app: disqo.App, database: Database, beg
         connection.cursor().execute("CREATE TABLE left_open ()")
         return was_in_block
 
-    with working(app, handlers=1, reuse_threads=True):
+    with working(app, handlers=1):
         assert not any(careless.enqueue().result(60) for _ in range(6))
         await_no_session(database)
 

@@ -38,7 +38,6 @@ def add_flags(parser: argparse.ArgumentParser) -> None:
     add("--time-limit", type=float, metavar="SECONDS", help="for tasks without a timeout (default: none)")
     add("--stop-time", type=float, default=30, metavar="SECONDS", help="for tasks to end after a signal (default: 30)")
     add("--held", action="store_true", help="if this process is killed, give its tasks to other workers at once")
-    add("--reuse-threads", action="store_true", help="let a thread run one task after another, which is faster")
     add("--processes", type=int, metavar="N", help="supervise so many processes, and replace stuck or crashed ones")
     add("--max-tasks", type=int, metavar="N", help="replace a process after so many tasks")
     add("--max-memory", type=_size, metavar="SIZE", help="replace a process that uses more, for example 500mb")

@@ -53,8 +53,7 @@ def _worker_of(app: App, args: argparse.Namespace, is_supervised: bool) -> TaskW
         worker = app.worker(
             args.queues, handlers=min(args.handlers, args.max_tasks or args.handlers),
             round_robin=args.round_robin or not args.queues, held=args.held or is_supervised,
-            time_limit=args.time_limit, stop_time=args.stop_time, reuse_threads=args.reuse_threads,
-            log_outcomes=args.log_outcomes)
+            time_limit=args.time_limit, stop_time=args.stop_time, log_outcomes=args.log_outcomes)
     except DisqoError as e:
         raise UsageError(str(e)) from None
     assert isinstance(worker, TaskWorker)

@@ -1,6 +1,8 @@
 """Treats Django's database connections as Django does around a request, if the application has loaded it.
 
 A connection belongs to one thread, and only that thread can close it. Nothing here imports Django.
+
+A thread also forgets the language, time zone and URLs that its previous task has activated.
 """
 
 import asyncio
@@ -19,6 +21,15 @@ T = TypeVar("T")
 _MARK = "django.utils.connection"  # django.db imports it since Django 3.2
 _CLOSE_TIME = 1.0  # seconds to wait for the thread of sync_to_async. If it is busy, it closes its connections later.
 
+# The modules and functions that undo what a task has activated, with their arguments. Older versions of asgiref
+# keep that in the thread, and not in context variables.
+_RESETS = (
+    ("django.utils.translation.trans_real", "deactivate", ()),
+    ("django.utils.timezone", "deactivate", ()),
+    ("django.urls.base", "clear_script_prefix", ()),
+    ("django.urls.base", "set_urlconf", (None,)),
+)
+
 
 class DjangoRunner(Runner):
     """Calls tasks and hooks so that each finds usable connections, and leaves none that nobody would close."""
@@ -29,6 +40,8 @@ class DjangoRunner(Runner):
         self._equipped: Optional[asyncio.AbstractEventLoop] = None  # the loop that has a _ClosingExecutor
 
     def call(self, work: Callable[[], object], key: Optional[Cancellation] = None) -> Optional[BaseException]:
+        if key:  # a hook goes on in the context of its task, or in that of the worker's caller
+            _reset_thread()
         if _MARK in sys.modules:
             return self._call_with_django(work, key)
         try:
@@ -79,6 +92,7 @@ class _ClosingExecutor(_Executor):
 
     def submit(self, work: Callable[..., T], /, *args: Any, **kwargs: Any) -> "concurrent.futures.Future[T]":
         def call() -> T:
+            _reset_thread()
             try:
                 return work(*args, **kwargs)
             finally:
@@ -94,6 +108,13 @@ def loaded_asgiref() -> Any:
 
 def _asgiref() -> Any:
     return importlib.import_module("asgiref.sync")
+
+
+def _reset_thread() -> None:
+    for module, name, args in _RESETS:
+        reset = getattr(sys.modules.get(module), name, None)
+        if reset:
+            reset(*args)
 
 
 def _handler() -> Any:
@@ -133,8 +154,13 @@ def _keep(connection: Any) -> None:
         _close(connection)
         return
     _prepare(connection)
+    if connection.connection is not None:
+        _end_transaction(connection)
     if connection.connection is None:
-        return
+        del _handler()[connection.alias]  # with what the task has set in it, such as the schema of a tenant
+
+
+def _end_transaction(connection: Any) -> None:
     if connection.vendor != "postgresql":
         connection.rollback()
     elif connection.connection.info.transaction_status:  # psycopg2's rollback would ignore a BEGIN in raw SQL

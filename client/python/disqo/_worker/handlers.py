@@ -9,11 +9,13 @@ import time
 import traceback
 from collections.abc import AsyncGenerator, Generator
 from contextlib import contextmanager, suppress
-from contextvars import ContextVar
-from typing import Any, Awaitable, Callable, Dict, Iterator, List, Optional, Set, Tuple
+from contextvars import Context, ContextVar
+from typing import Any, Awaitable, Callable, Dict, Iterator, List, Optional, Set, Tuple, TypeVar
 
 from .job_log import keep_enabled
 from .process import exit_if_child
+
+T = TypeVar("T")
 
 _CLOSE_TIME = 1.0  # seconds for the tasks that handlers have left behind
 _HELD_UP_TIME = 0.5  # seconds without a turn of the event loop, after which other coroutines are not to blame
@@ -71,8 +73,11 @@ class Cancellation(threading.Event):
 class _Executor(concurrent.futures.ThreadPoolExecutor):
     """Notes the calls that a coroutine makes in threads, as with asyncio.to_thread. Cancelling it does not end them."""
 
-    def submit(self, *args: Any, **kwargs: Any) -> "concurrent.futures.Future[Any]":
-        future = super().submit(*args, **kwargs)
+    def submit(self, work: Callable[..., T], /, *args: Any, **kwargs: Any) -> "concurrent.futures.Future[T]":
+        def call() -> T:  # run_in_executor would leave the context variables of one job in the thread for the next
+            return Context().run(work, *args, **kwargs)
+
+        future = super().submit(call)
         calls = _thread_calls.get(set())
         calls.add(future)
         future.add_done_callback(calls.discard)
