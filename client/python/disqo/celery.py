@@ -218,7 +218,7 @@ class Channel(Routing, virtual.Channel):  # type: ignore[misc]
         """Celery does not declare the exchange of a Broadcast before it publishes. Its subscribers show its type."""
         if not exchange or exchange in self.state.exchanges:
             return False
-        answers = self._client.everywhere([("PUBSUB", "NUMSUB", self._fanout_channel(exchange))])
+        answers = self._client._everywhere([("PUBSUB", "NUMSUB", self._fanout_channel(exchange))])
         replies = [answer[0] for answer in answers if answer and isinstance(answer[0], list)]
         return any(count for reply in replies for count in reply[1:])
 
@@ -240,7 +240,7 @@ class Channel(Routing, virtual.Channel):  # type: ignore[misc]
     def _get(self, queue: str, timeout: Optional[float] = None) -> Dict[str, Any]:
         while True:
             seconds = _MOVE_TIME if self._spread and self._has_job(queue) else 0
-            jobs = jobs_of(self._client.getjob([self._prefix + queue], 1, seconds, self.held))
+            jobs = jobs_of(self._client._getjob([self._prefix + queue], 1, seconds, self.held))
             if not jobs:
                 raise queues.Empty
             # A program that polls sets its own pace. rpc:// requeues a result each time that it looks at it.
@@ -259,7 +259,7 @@ class Channel(Routing, virtual.Channel):  # type: ignore[misc]
             return bool(answer and answer[0] and isinstance(answer[0], list))
 
         peek = ("QPEEK", self._prefix + queue, 1)
-        return shows_job(self._client.pipeline([(*peek, "LOCAL")])) or any(map(shows_job, self._client.survey(*peek)))
+        return shows_job(self._client._pipeline([(*peek, "LOCAL")])) or any(map(shows_job, self._client._survey(*peek)))
 
     def _hold(self, job: Job, queue: str, tries: int) -> Optional[Dict[str, Any]]:
         """Keep a job, and return its message. If it has none, bury it. A job with only steps left ends here too."""
@@ -322,7 +322,7 @@ class Channel(Routing, virtual.Channel):  # type: ignore[misc]
         """
         command = ("QPURGE", self._prefix + queue, "STATE", "queued")
         delayed = ("STATE", "delayed") if self._spread else ()  # otherwise the leader has them, and bcast counts them
-        answers = self._client.everywhere([(*command, *delayed, "LOCAL")])
+        answers = self._client._everywhere([(*command, *delayed, "LOCAL")])
         counts = [answer[0] for answer in answers if answer and isinstance(answer[0], int)]
         return sum(counts) + int(self._execute(*command, "STATE", "delayed", "bcast"))
 
@@ -380,7 +380,7 @@ class Channel(Routing, virtual.Channel):  # type: ignore[misc]
         if not names or not count:
             return
         count = count if self._turns.allow_batch() else 1
-        reply = self._client.getjob(names, count, self._fetch_time, self.held)
+        reply = self._client._getjob(names, count, self._fetch_time, self.held)
         jobs = [job for job in jobs_of(reply)
                 if not self.qos.adopt(job.delivery) and not self.qos.has_ended(job.delivery)]
         suspect = admission.first_suspect(jobs)

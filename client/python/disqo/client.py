@@ -64,8 +64,8 @@ class Client:
     addresses are "host:port". While none of them works, the client uses the other nodes of the
     cluster, unless discover is False. With spread, it prefers a random node instead, so that many
     clients use all nodes. options are those of redis.Redis for connections: password,
-    username, ssl, ssl_ca_certs and so on. decode_responses applies to execute, pipeline, everywhere
-    and subscribe; bodies and results are always bytes. The client connects when it is first used, and
+    username, ssl, ssl_ca_certs and so on. decode_responses applies to execute; bodies and
+    results are always bytes. The client connects when it is first used, and
     closes its connections when it is dropped. An empty address or option counts as not given.
 
     A URL can take the place of the addresses: "disqos://user:password@a:7711,b:7711?spread=true".
@@ -81,8 +81,8 @@ class Client:
         given = [address for address in map(str.strip, addresses) if address != ""]
         discover = bool(discover) or str(discover) == ""
         nodes = self._nodes = Nodes(given or ["127.0.0.1"], self._options, discover, bool(spread))
-        self._held: Dict[str, List[Optional[Release]]] = {}  # see getjob
-        self._survey_at = 0.0  # time.monotonic() from which survey asks the cluster again
+        self._held: Dict[str, List[Optional[Release]]] = {}  # see _getjob
+        self._survey_at = 0.0  # time.monotonic() from which _survey asks the cluster again
         # A reference to self would keep the connections of a dropped client until the garbage collector runs.
         self._settings = Settings(lambda queue: _execute(nodes, ("QGET", queue), ANSWER_TIME))
 
@@ -305,7 +305,7 @@ class Client:
 
     def _show_copy(self, job: str, local: bool = False) -> Optional[Dict[str, Any]]:
         """Return the fields of the nearest copy of a job. That is enough for a worker, which needs only its options."""
-        reply = self.tell("SHOW", [job], "FULL", "LOCAL")[0]
+        reply = self._tell("SHOW", [job], "FULL", "LOCAL")[0]
         if reply is None and not local:
             reply = self._show_elsewhere(job)
         if isinstance(reply, Exception):
@@ -379,11 +379,11 @@ class Client:
             return {self._decoded(name): self._decoded(value) for name, value in reply.items()}
         return [self._decoded(part) for part in reply] if isinstance(reply, list) else reply
 
-    def getjob(self, queues: Sequence[Text], count: int, seconds: float, held: bool) -> Any:
+    def _getjob(self, queues: Sequence[Text], count: int, seconds: float, held: bool) -> Any:
         """Return the reply to GETJOB, with counters and tokens. It waits for a job.
 
         A held job returns to its queue when its connection ends. So nothing else uses that
-        connection until release() was called for all jobs that came with it.
+        connection until _release() was called for all jobs that came with it.
         """
         words: List[Union[Text, int]] = ["COUNT", count, "WITHCOUNTERS", "WITHTOKEN", "WITHTRIES", "WITHKICKS"]
         words += ["TIMEOUT", math.ceil(seconds * 1000)] if seconds else ["NOHANG"]
@@ -414,20 +414,20 @@ class Client:
         ends = [*kept, *[None] * (len(rows) - 1)]
         self._held.update((f"{row[1].decode()}:{row[8]}", ends) for row in rows)
 
-    def release(self, job: str) -> None:
+    def _release(self, job: str) -> None:
         """Note that a job is not held any more."""
         ends = self._held.pop(job, None)
         release = ends.pop() if ends else None
         if release:
             release()
 
-    def keep_alive(self, jobs: Iterable[str]) -> None:
+    def _keep_alive(self, jobs: Iterable[str]) -> None:
         """Keep load balancers from closing the connections that hold these jobs."""
         for kept in {kept for job in jobs for kept in self._held.get(job, [])[:1]}:
             if isinstance(kept, Kept):
                 kept.ping()
 
-    def subscribe(self, channel: Text) -> Any:
+    def _subscribe(self, channel: Text) -> Any:
         """Return a redis.client.PubSub of the first node that answers."""
         def ask(node: Node) -> Any:
             start = time.monotonic()
@@ -440,7 +440,7 @@ class Client:
         return self._nodes.first(ask)
 
     @own_errors()
-    def pipeline(
+    def _pipeline(
         self, commands: Sequence[Command], *, limit: float = ANSWER_TIME, repeat: bool = True,
         kept: Optional[List[Release]] = None,
     ) -> List[Any]:
@@ -452,30 +452,30 @@ class Client:
         replies = self._nodes.first(lambda node: self._nodes.run(node, commands, limit, kept, repeat), repeat)
         return [self._decoded(reply) for reply in replies]
 
-    def everywhere(self, commands: Sequence[Command], *, limit: float = ANSWER_TIME) -> List[Optional[List[Any]]]:
+    def _everywhere(self, commands: Sequence[Command], *, limit: float = ANSWER_TIME) -> List[Optional[List[Any]]]:
         """Run commands at each node, and return its replies, or None if it does not answer or is avoided.
 
         Error replies are returned, not raised. It is an error if no node answers.
         """
         return self._nodes.each(lambda node: [self._decoded(reply) for reply in self._nodes.run(node, commands, limit)])
 
-    def survey(self, *command: Union[Text, int]) -> List[Optional[List[Any]]]:
-        """Run a read of a queue with LOCAL as everywhere does, and with CLUSTER for nodes that have no known address.
+    def _survey(self, *command: Union[Text, int]) -> List[Optional[List[Any]]]:
+        """Run a read of a queue with LOCAL as _everywhere does, and with CLUSTER for nodes without a known address.
 
         After a failure, CLUSTER is left out for a while, so that a frozen node does not delay one call after another.
         """
-        answers = self.everywhere([(*command, "LOCAL")])
+        answers = self._everywhere([(*command, "LOCAL")])
         if not self._nodes.has_hidden():
             return answers
         if time.monotonic() < self._survey_at:
             return [*answers, None]
-        [reply] = self.pipeline([(*command, "CLUSTER")])
+        [reply] = self._pipeline([(*command, "CLUSTER")])
         if temporary(reply):
             self._survey_at = time.monotonic() + _SURVEY_PAUSE
         reply, silent = _cut_silent(reply)
         return [*answers, None if isinstance(reply, Exception) else [reply], *[None] * silent]
 
-    def scan(self, queue: Text, *states: str, most: int) -> List[Dict[str, Any]]:
+    def _scan(self, queue: Text, *states: str, most: int) -> List[Dict[str, Any]]:
         """Return the fields of a queue's jobs in these states, up to most from each node that answers."""
         words = ["COUNT", str(_SCAN_STEP), "REPLY", "all", *[word for state in states for word in ("STATE", state)]]
 
@@ -497,7 +497,7 @@ class Client:
         jobs = (fields(row) for rows in pages for row in rows or [])
         return list({job["id"]: job for job in jobs}.values())
 
-    def tell(
+    def _tell(
         self, command: str, jobs: Sequence[str], *words: Union[Text, int],
         limit: float = ANSWER_TIME,
     ) -> List[Any]:
@@ -508,7 +508,7 @@ class Client:
         return self._tell_each([(command, job, *words) for job in jobs], limit)
 
     def _tell_each(self, commands: Sequence[Command], limit: float) -> List[Any]:
-        """Run commands as tell does."""
+        """Run commands as _tell does."""
         replies: Dict[int, Any] = {}
         pending = list(range(len(commands)))
 

@@ -121,7 +121,7 @@ class Job:
 
 
 def jobs_of(reply: Any) -> List[Job]:
-    """Return the jobs in a reply of Client.getjob."""
+    """Return the jobs in a reply of Client._getjob."""
     jobs = []
     for queue, id, body, *rest in reply or []:
         counters = fields(rest)

@@ -191,7 +191,7 @@ class Worker:
         earlier = self._roster.entries.copy()
         rows = None
         try:
-            rows = self._client.getjob(self._queues, count, _FETCH_TIME, self._held)
+            rows = self._client._getjob(self._queues, count, _FETCH_TIME, self._held)
         finally:
             entries = self._admit(rows, earlier, reserved=True)
         self._start_all(entries)
@@ -240,7 +240,7 @@ class Worker:
         finished = {job.id for job, entry in earlier.items() if entry.succeeded}
         for job in jobs:
             if job.id in finished:
-                self._client.release(job.delivery)
+                self._client._release(job.delivery)
         return [job for job in jobs if job.id not in finished]
 
     def _keep(self, job: Job) -> Entry:

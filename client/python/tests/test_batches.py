@@ -28,7 +28,7 @@ def album(broker: Broker) -> Album:
 
 def take(client: disqo.Client, queue: str = "final") -> Batch:
     """Get a batch as a worker does, to run its rounds by hand."""
-    [job] = jobs_of(client.getjob([queue], 1, 60, False))
+    [job] = jobs_of(client._getjob([queue], 1, 60, False))
     return Batch(client, KeyBudget(), job, read_state(read_body(job.body).args), {})
 
 
@@ -103,7 +103,7 @@ def test_urgent_batch_overtakes_a_backlog(album: Album) -> None:
     album.batch([1, 2], queue="images", priority=1)
     client = disqo.Client(album.broker.address)
     take(client, "images").run_round(1, lambda: True)
-    jobs = jobs_of(client.getjob(["images"], 3, 5, False))
+    jobs = jobs_of(client._getjob(["images"], 3, 5, False))
     assert [read_body(job.body).args["image"] for job in jobs] == [1, 2, 0]
 
 

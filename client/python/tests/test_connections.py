@@ -147,4 +147,4 @@ def test_empty_settings_are_not_set(broker: Broker) -> None:
     empty: Dict[str, Any] = dict.fromkeys(("password", "username", "socket_timeout", "ssl", "db", "discover"), "")
     with disqo.Client("", broker.address, **empty) as client:
         assert client.add("q", "x", unique="", group="") != client.add("q", "x", unique="", group="")
-        assert len(client.everywhere([("PING",)])) == 1
+        assert len(client._everywhere([("PING",)])) == 1

@@ -19,11 +19,11 @@ def test_errors_keep_their_released_classes(tmp_path: Path) -> None:
     wrong: Any = object()
     cases: List[Tuple[type, Callable[[], object]]] = [
         (redis.ResponseError, lambda: client.execute("NONSENSE")),
-        (redis.ResponseError, lambda: client.getjob(["q"], -1, 0, False)),
+        (redis.ResponseError, lambda: client._getjob(["q"], -1, 0, False)),
         (redis.AuthenticationError, lambda: stranger.add("q", "x")),
         (redis.AuthenticationError, disqo.Worker(stranger, "q", print).run),
         (redis.RedisError, lambda: disqo.Client(broker.address, password="wrong").execute("PING")),
-        (Exception, lambda: disqo.Client(broker.address, password="wrong").subscribe("news")),
+        (Exception, lambda: disqo.Client(broker.address, password="wrong")._subscribe("news")),
         (redis.DataError, lambda: client.add("q", wrong)),
         (UnicodeEncodeError, lambda: client.add("q", "\udcff")),
         (TypeError, lambda: client.add("q", "x", retry=wrong)),
@@ -41,7 +41,7 @@ def test_errors_keep_their_released_classes(tmp_path: Path) -> None:
                 call()
             for error in raised.value, pickle.loads(pickle.dumps(raised.value)):
                 assert isinstance(error, released) and isinstance(error, disqo.DisqoError), error
-        [reply] = client.pipeline([("NONSENSE",)])
+        [reply] = client._pipeline([("NONSENSE",)])
         assert isinstance(reply, redis.ResponseError) and isinstance(reply, disqo.DisqoError)
     finally:
         broker.stop()

@@ -172,10 +172,10 @@ def test_long_outage_does_not_use_up_the_pool(broker: Broker) -> None:
             with pytest.raises(disqo.Unreachable):
                 client.add("q", "x")
             with pytest.raises(disqo.Unreachable):
-                client.subscribe("news")
+                client._subscribe("news")
         broker.start()
         assert broker.show(client.add("q", "x"))
-        client.subscribe("news").close()
+        client._subscribe("news").close()
 
 
 def test_job_stays_beyond_half_of_its_ttl(broker: Broker) -> None:

@@ -37,7 +37,7 @@ def test_a_group_rests(broker: Broker, caplog: pytest.LogCaptureFixture) -> None
     for queue, others in ("fair", [b"bob"]), ("plain", [b"ann", b"bob"]):
         for group in "ann", "ann", "bob":
             client.add(queue, group, group=group)
-        job = disqo.job.jobs_of(client.getjob([queue], 1, 0, False))[0]
+        job = disqo.job.jobs_of(client._getjob([queue], 1, 0, False))[0]
         leases = disqo._worker.leases.Leases(client)
         disqo._worker.failures.postpone(client, leases, job.delivery, 0, 60, group=True)
         assert [row[2] for row in broker.run("GETJOB", "NOHANG", "COUNT", 9, "FROM", queue)] == others

@@ -113,4 +113,4 @@ def test_decode_responses(broker: Broker) -> None:
         assert client.wait(job).result == b"\xff"
         assert client.settings("q")["keep"] == 600
         assert client.execute("ECHO", "é") == "é"
-        client.subscribe("news").close()
+        client._subscribe("news").close()

@@ -29,7 +29,7 @@ def test_name_survives_a_reconnect(
     with disqo.Client(broker.address, client_name=given) as client:
         client.add("other", "the connection exists before the worker does")
         for _ in range(2):
-            client.getjob(["q"], 1, 0, False)
+            client._getjob(["q"], 1, 0, False)
             assert [n[-len(name):] for n in names(broker)] == [name]
             broker.run("CLIENT", "KILL", "TYPE", "normal")
             until(lambda: not names(broker), "the connection has ended")
@@ -39,9 +39,9 @@ def test_all_connections_of_a_worker_have_one_name(broker: Broker) -> None:
     with disqo.Client(broker.address) as client:
         job = client.add("q", "x")
         assert not names(broker), "a producer needs none"
-        client.getjob(["q"], 1, 0, True)  # a held job keeps its connection, so the NACK takes another
-        assert client.tell("NACK", [job]) == [1]
-        with closing(client.subscribe("news")):
+        client._getjob(["q"], 1, 0, True)  # a held job keeps its connection, so the NACK takes another
+        assert client._tell("NACK", [job]) == [1]
+        with closing(client._subscribe("news")):
             first, *others = names(broker)
         assert f":{os.getpid()}:" in first and others == [first] * 2
 
@@ -51,6 +51,6 @@ def test_worker_needs_no_name(tmp_path: Path) -> None:
     try:
         with disqo.Client(broker.start().address) as client:
             job = client.add("q", "x")
-            assert client.getjob(["q"], 1, 0, False)[0][1].decode() == job
+            assert client._getjob(["q"], 1, 0, False)[0][1].decode() == job
     finally:
         broker.stop()

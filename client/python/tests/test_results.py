@@ -67,7 +67,7 @@ def test_a_successor_is_kept_too(broker: Broker) -> None:
     with disqo.Client(broker.address) as client:
         client.add("q", "x", keep=600)
         work(client, "q", raising(disqo.Postpone(30 * DAY)))
-        successor: Any = client.scan("q", "active", most=2)[0]
+        successor: Any = client._scan("q", "active", most=2)[0]
         assert broker.show(successor["id"])[b"keep"] == 600
 
 

@@ -81,7 +81,7 @@ def test_tls_login_and_discovery(secured: Secured, monkeypatch: pytest.MonkeyPat
     monkeypatch.setenv("DISQO_URL", f" {secured.url()}\n")
     with disqo.Client.from_env() as client:
         assert client.show(client.add("shop:mail", "x"))
-        assert len([answer for answer in client.everywhere([("PING",)]) if answer]) == 3
+        assert len([answer for answer in client._everywhere([("PING",)]) if answer]) == 3
         with pytest.raises(disqo.AddError, match="no permissions"):
             client.add("other", "x")
     assert disqo.Client(secured.url(":admin@")).add("other", "x")

@@ -32,7 +32,7 @@ def abandon(client: Client, refused: Dict[str, Any]) -> None:
     note(refused, None)  # the same signature may have been sent before
     for chord in calls.chords():
         job = vars(chord).pop(_POLL, None)
-        reply = client.tell("ACKJOB", [job])[0] if job else None
+        reply = client._tell("ACKJOB", [job])[0] if job else None
         if isinstance(reply, Exception):
             log.error("job %s polls for a chord that was refused; delete it, because ACKJOB has failed: %s", job, reply,
                       exc_info=reply)

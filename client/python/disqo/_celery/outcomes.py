@@ -247,7 +247,7 @@ class _Delivery:
         priority = self._channel._priority(message)
         if "ordered" in self._settings or priority == self._channel._priority({"properties": self._properties}):
             return None
-        return self._channel._client.tell("PROMOTE", [self._tag.partition(":")[0]], "PRIORITY", priority)[0]
+        return self._channel._client._tell("PROMOTE", [self._tag.partition(":")[0]], "PRIORITY", priority)[0]
 
     def _retry_as_new_job(self, attempt: Attempt, seconds: int, refusal: Exception) -> Command:
         """Add the retry, and return the command that ends the delivery."""

@@ -90,16 +90,16 @@ def _claim(client: Client, prefix: str, queue: str) -> bool:
         job = client.add(prefix + "_kombu.scheduled", own, ttl=_CLAIM_TIME, unique=key, unique_for=_CLAIM_TIME)
     except DisqoError:
         return True  # better twice than not at all
-    shown = client.tell("SHOW", [job], "LOCAL")[0]
+    shown = client._tell("SHOW", [job], "LOCAL")[0]
     first = isinstance(shown, list) and fields(shown)["body"] == own.encode()
     if first:
-        client.tell("ACKJOB", [job])  # its key stays taken, but it does not count as an expired job
+        client._tell("ACKJOB", [job])  # its key stays taken, but it does not count as an expired job
     return first or isinstance(shown, Exception)
 
 
 def _delayed(state: Any, client: Client, queue: str) -> Iterator[Any]:
     """Yield a request of Celery for each task that waits for its eta in a queue."""
-    jobs = client.scan(queue, "delayed", most=_LISTED_MAX)
+    jobs = client._scan(queue, "delayed", most=_LISTED_MAX)
     if len(jobs) >= _LISTED_MAX:
         log.warning("the list of scheduled tasks of %s may be incomplete: it has %d", queue, len(jobs))
     for job in jobs:

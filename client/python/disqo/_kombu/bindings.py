@@ -49,7 +49,7 @@ class Bindings:
         # A node hands a job with this TTL to the leader after its reply, and other processes could miss the job on
         # its way. A read of the queue follows it there, and so ends when it has arrived.
         reads = [("QPEEK", queue, 1, "LOCAL") for queue in dict.fromkeys(command[1] for command in commands)]
-        replies = self._client.pipeline([*commands, *reads], limit=_ADD_TIME + ANSWER_TIME)
+        replies = self._client._pipeline([*commands, *reads], limit=_ADD_TIME + ANSWER_TIME)
         for command, reply in zip(commands, replies):
             if isinstance(reply, Exception):
                 warn_once(f"other processes cannot see the binding {command[2]} in {command[1]}: {reply}")
@@ -66,7 +66,7 @@ class Bindings:
         QPEEK is cheap, but does not show the copies of jobs that were queued at a lost node. JSCAN
         does, but takes longer the more jobs a node has. So it is used only if a row may be missing.
         """
-        answers = self._client.survey("QPEEK", self._prefix + exchange, _BINDINGS_MAX)
+        answers = self._client._survey("QPEEK", self._prefix + exchange, _BINDINGS_MAX)
         replies = [answer[0] for answer in answers if answer and not temporary(answer[0])]
         for reply in replies:
             if isinstance(reply, Exception):
@@ -80,7 +80,7 @@ class Bindings:
 
     def _scan(self, exchange: str) -> Dict[bytes, bytes]:
         """Return the bodies of an exchange's jobs by their ids."""
-        jobs = self._client.scan(self._prefix + exchange, "queued", "active", most=_BINDINGS_MAX)
+        jobs = self._client._scan(self._prefix + exchange, "queued", "active", most=_BINDINGS_MAX)
         return {job["id"]: job["body"] for job in jobs}
 
 

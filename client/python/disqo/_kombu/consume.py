@@ -121,7 +121,7 @@ class Subscription:
         self._deliver = deliver
         self._check = min(check, KEEPALIVE_TIME - _POLL_TIME)
         self._closed = False
-        pubsub = client.subscribe(channel)
+        pubsub = client._subscribe(channel)
         threading.Thread(target=self._run, args=(pubsub,), name="disqo-subscribe", daemon=True).start()
 
     def close(self) -> None:
@@ -133,7 +133,7 @@ class Subscription:
         while pubsub is not None or not self._closed:
             try:
                 if pubsub is None:
-                    pubsub = self._client.subscribe(self._channel)
+                    pubsub = self._client._subscribe(self._channel)
                     waits = pauses()
                 self._listen(pubsub)
             except (DisqoError, redis.RedisError, OSError):

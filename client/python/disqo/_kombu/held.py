@@ -129,7 +129,7 @@ class Held:
                 self._leases.keep(delivery, lambda: self._on_lost(tag, delivery))
         if entry and stale != delivery:
             self._leases.end(stale)
-            self._client.release(stale)
+            self._client._release(stale)
         return entry is not None
 
     def _on_lost(self, tag: str, delivery: str) -> None:
@@ -148,10 +148,10 @@ class Held:
         if not self._reports.has(_id(delivery)):
             return False
         self._reports.wait(_REPORT_TIME, _id(delivery))
-        reply = self._client.tell("WORKING", [delivery])[0]
+        reply = self._client._tell("WORKING", [delivery])[0]
         ended = reply == 0 or code(reply) == "NOJOB"
         if ended:
-            self._client.release(delivery)
+            self._client._release(delivery)
         return bool(ended)
 
     def _cancel(self, tag: str) -> None:

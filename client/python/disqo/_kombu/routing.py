@@ -120,5 +120,5 @@ class Routing(virtual.Channel):  # type: ignore[misc]
 
     def _in_use(self, queue: str) -> bool:
         """Whether a queue has had jobs or consumers in the last minutes."""
-        answers = self._client.survey("QSTAT", self._prefix + queue)
+        answers = self._client._survey("QSTAT", self._prefix + queue)
         return any(answer and isinstance(answer[0], (list, dict)) for answer in answers)

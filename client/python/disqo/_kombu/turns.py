@@ -31,7 +31,7 @@ class Turns:
             self._cycle.update(queues)
         order = list(self._cycle.consume(len(queues)))
         if len(order) > 1 and (self._priorities_seen or not self._started):
-            heads = self._client.pipeline([("QPEEK", self._prefix + queue, 1, "LOCAL") for queue in order])
+            heads = self._client._pipeline([("QPEEK", self._prefix + queue, 1, "LOCAL") for queue in order])
             priorities = dict(zip(order, map(self._priority_of_head, heads)))
             order.sort(key=priorities.__getitem__)
         return order

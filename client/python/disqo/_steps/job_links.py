@@ -69,7 +69,7 @@ class WorkerLink(JobLink):
     def save(self, body: bytes) -> Saved:
         """It is not repeated at another node, because the first copy could arrive late, and undo later saves."""
         try:
-            [reply] = self._client.pipeline([("WORKING", self._delivery, "BODY", body)], repeat=False)
+            [reply] = self._client._pipeline([("WORKING", self._delivery, "BODY", body)], repeat=False)
         except DisqoError as e:
             reply = e
         if not isinstance(reply, Exception):

@@ -19,7 +19,7 @@ def show_each(client: Client, jobs: Sequence[str], scope: str) -> List[Any]:
     """Return the reply to SHOW FULL for each job. It may be an error."""
     replies: List[Any] = []
     for start in range(0, len(jobs), _PIPELINE):
-        replies += client.tell("SHOW", jobs[start:start + _PIPELINE], "FULL", scope)
+        replies += client._tell("SHOW", jobs[start:start + _PIPELINE], "FULL", scope)
     return replies
 
 
@@ -70,7 +70,7 @@ class Count:
         """Only WAITJOB is sure that a task is gone, and not on its way between two nodes."""
         if self._timeouts >= _TIMEOUTS_MAX:
             return
-        [reply] = self._client.tell("WAITJOB", [job], _WAIT_MS)
+        [reply] = self._client._tell("WAITJOB", [job], _WAIT_MS)
         if isinstance(reply, Exception):
             raise reply
         if reply:

@@ -138,7 +138,7 @@ class Batch:
         # Cancelling deletes the batch and then its tasks. If that is why they have ended, it cannot be parked.
         if not self._park() or not self._adder.add_final_task():
             return
-        [reply] = self._client.tell("ACKJOB", [self.id], "RESULT", to_json(COUNTS.encode(self._state.counts())))
+        [reply] = self._client._tell("ACKJOB", [self.id], "RESULT", to_json(COUNTS.encode(self._state.counts())))
         if isinstance(reply, Exception):
             self._adder.errors.append(reply)
             return
@@ -148,7 +148,7 @@ class Batch:
 
     def _is_cluster_whole(self) -> bool:
         """The nodes remember only so many deletions for one that is down, and the application may need those."""
-        [shown] = self._client.tell("SHOW", [self.id], "CLUSTER")
+        [shown] = self._client._tell("SHOW", [self.id], "CLUSTER")
         return isinstance(shown, list) and len(shown) % 2 == 0
 
     def _delete_spent(self, is_wanted: Callable[[], bool]) -> bool:

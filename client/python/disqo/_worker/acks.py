@@ -87,7 +87,7 @@ class Acks:
     def _settle(self, batch: List[Success], accepted: List[bool], start_jobs: Optional[Work]) -> None:
         for success, is_accepted in zip(batch, accepted):
             if is_accepted:
-                self._client.release(success.delivery)
+                self._client._release(success.delivery)
                 success.then()
             else:  # the job that was refused must not hold up the others
                 self._start(functools.partial(self._send_alone, success))

@@ -152,14 +152,14 @@ class Leases:
         try:
             return self._tell(job, job.partition(":")[0] if success else job, until, command, otherwise)
         finally:
-            self._client.release(job)
+            self._client._release(job)
 
     def _tell(self, job: str, target: str, until: float, command: Command, otherwise: Optional[Fallback]) -> bool:
         waits = pauses(_REPORT_PAUSE_MAX)
         while True:
             wait = next(waits)
             name, *words = command
-            reply = self._client.tell(str(name), [target], *words)[0]
+            reply = self._client._tell(str(name), [target], *words)[0]
             if not isinstance(reply, Exception):
                 return bool(reply)
             refused = action(reply) in (Action.GIVE_UP, Action.OTHER_NODE_IF_ACCEPTED)
@@ -191,10 +191,10 @@ class Leases:
         for job in jobs:
             self.end(job)
         try:
-            replies = self._client.tell("NACK", jobs, "FREE")
+            replies = self._client._tell("NACK", jobs, "FREE")
         finally:
             for job in jobs:
-                self._client.release(job)
+                self._client._release(job)
         errors = [reply for reply in replies if isinstance(reply, Exception)]
         if errors:
             log.warning("%d jobs could not be given back; they come again when their RETRY is "
@@ -218,7 +218,7 @@ class Leases:
             due = self._wait()
             if not due or pid != os.getpid():  # under gevent, a fork copies this thread
                 return
-            self._client.keep_alive(lease.job for lease in due)
+            self._client._keep_alive(lease.job for lease in due)
             asked = time.monotonic()
             # Leave time to ask another node before the first lease ends, unless that is too late.
             left = min((lease.sure_until - asked for lease in due if lease.sure_until > asked), default=ANSWER_TIME)
