@@ -64,9 +64,9 @@ class Client:
     addresses are "host:port". While none of them works, the client uses the other nodes of the
     cluster, unless discover is False. With spread, it prefers a random node instead, so that many
     clients use all nodes. options are those of redis.Redis for connections: password,
-    username, ssl, ssl_ca_certs and so on. decode_responses applies to execute; bodies and
-    results are always bytes. The client connects when it is first used, and
-    closes its connections when it is dropped. An empty address or option counts as not given.
+    username, ssl, ssl_ca_certs and so on. decode_responses applies to execute; bodies and results
+    are always bytes. The client connects when it is first used, and closes its connections when it
+    is dropped. An empty address or option counts as not given.
 
     A URL can take the place of the addresses: "disqos://user:password@a:7711,b:7711?spread=true".
     An option beside it overrides that part of it, unless the option is None or empty.
@@ -440,24 +440,20 @@ class Client:
         return self._nodes.first(ask)
 
     @own_errors()
-    def _pipeline(
-        self, commands: Sequence[Command], *, limit: float = ANSWER_TIME, repeat: bool = True,
-        kept: Optional[List[Release]] = None,
-    ) -> List[Any]:
+    def _pipeline(self, commands: Sequence[Command], *, limit: float = ANSWER_TIME, repeat: bool = True) -> List[Any]:
         """Run commands in one round trip at the first node that answers within limit seconds.
 
         Error replies are returned, not raised. Without repeat, no second node is asked if the
-        first one may have executed the commands. Node.run says what kept is.
+        first one may have executed the commands.
         """
-        replies = self._nodes.first(lambda node: self._nodes.run(node, commands, limit, kept, repeat), repeat)
-        return [self._decoded(reply) for reply in replies]
+        return self._nodes.first(lambda node: self._nodes.run(node, commands, limit, repeat=repeat), repeat)
 
     def _everywhere(self, commands: Sequence[Command], *, limit: float = ANSWER_TIME) -> List[Optional[List[Any]]]:
         """Run commands at each node, and return its replies, or None if it does not answer or is avoided.
 
         Error replies are returned, not raised. It is an error if no node answers.
         """
-        return self._nodes.each(lambda node: [self._decoded(reply) for reply in self._nodes.run(node, commands, limit)])
+        return self._nodes.each(lambda node: self._nodes.run(node, commands, limit))
 
     def _survey(self, *command: Union[Text, int]) -> List[Optional[List[Any]]]:
         """Run a read of a queue with LOCAL as _everywhere does, and with CLUSTER for nodes without a known address.

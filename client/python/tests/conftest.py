@@ -15,7 +15,7 @@ import disqo
 @pytest.fixture
 def broker(tmp_path: Path) -> Iterator[Broker]:
     """One broker whose jobs survive a restart."""
-    b = Broker(tmp_path / "broker", None, "--appendonly", "yes")
+    b = Broker(tmp_path / "broker")
     try:
         yield b.start()
     finally:

@@ -4,7 +4,7 @@ from typing import Any, Dict, List
 
 import pytest
 from broker import Broker
-from test_failures import DAY, intercepted, work
+from test_failures import DAY, work
 from test_groups import job_ids
 
 import disqo
@@ -76,7 +76,7 @@ def test_conflicting_options(options: Dict[str, Any], text: str) -> None:
         disqo.Client("127.0.0.1:1").add("q", "x", **options)
 
 
-def test_errors_say_what_to_do(broker: Broker, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_errors_say_what_to_do(broker: Broker) -> None:
     client = disqo.Client(broker.address)
     job = client.add("q", "x", unique="k")
     with pytest.raises(ValueError, match="use cancel_key"):

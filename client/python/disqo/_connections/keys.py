@@ -2,7 +2,7 @@
 
 import math
 import re
-from typing import Any, List, Optional, Sequence, Tuple, Union
+from typing import List, Optional, Sequence, Tuple, Union
 
 from ..errors import DisqoError, InvalidType, InvalidValue, Unanswered, code, temporary
 from .node import ANSWER_TIME, Node
