@@ -57,7 +57,7 @@ class Task(Generic[P, R]):
         self._original = original
         self._queue = queue
         self._options = options
-        self._catch_up = False
+        self._catch_up: Optional[bool] = None
 
     def __repr__(self) -> str:
         return f"<disqo.Task {self._function.name}>"
@@ -88,7 +88,8 @@ class Task(Generic[P, R]):
         """Return this task with other options, which are those of Client.add_many. None changes nothing.
 
         at: when the task is due, with a time zone. It takes the place of delay.
-        catch_up: for periodic and schedule. One run makes up for those that were missed while the cluster was down.
+        catch_up: for periodic and schedule. By default, one run makes up for those that were missed while the cluster
+            was down, unless the next run is nearer. With True it always does, and with False never.
         """
         task = copy.copy(self)
         task._queue = self._queue if queue is None else check_name("queue", queue)

@@ -8,6 +8,7 @@ from typing import Any, Dict, List, Optional
 import pytest
 from apps import app_at, serving
 from broker import Broker
+from wire import Wire
 
 import disqo
 
@@ -78,14 +79,19 @@ def test_a_failure_removes_nothing(broker: Broker) -> None:
         version(broker, "shop").apply()
 
 
-def test_catch_up(broker: Broker) -> None:
-    app = version(broker, "shop", "plain")
-    task = app.task(name="sync")(lambda: None).using(catch_up=True)
+@pytest.mark.parametrize("catch_up, words", [(None, []), (True, ["CATCHUP"]), (False, ["NOCATCHUP"])])
+def test_catch_up(broker: Broker, wire: Wire, catch_up: Optional[bool], words: List[str]) -> None:
+    app = version(broker, "shop")
+    task = app.task(name="sync")(lambda: None).using(catch_up=catch_up).using(priority=None)
     task.periodic("declared", "@hourly")
     task.schedule("direct", "@hourly")
     app.apply()
-    assert {name: row[b"catch-up"] for name, row in schedules(broker).items()} == {
-        "plain": 0, "declared": 1, "direct": 1}
+    assert [write[-1][6:] for write in wire.having("SCHEDULE")] == [words] * 2
+    assert schedules(broker).keys() == {"declared", "direct"}
+
+
+def test_catch_up_is_only_for_schedules(app: disqo.App) -> None:
+    task = app.task(name="sync")(lambda: None).using(catch_up=True)
     for use in task.enqueue, task.call, lambda: task.enqueue_in(None):
         with pytest.raises(ValueError, match="only for schedules"):
             use()

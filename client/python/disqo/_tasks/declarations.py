@@ -24,7 +24,7 @@ class Schedule(NamedTuple):
     queue: str
     body: bytes
     options: Options
-    catch_up: bool
+    catch_up: Optional[bool]  # None leaves it to the broker
 
 
 class _Origin(NamedTuple):
@@ -47,8 +47,8 @@ def send_schedule(client: Client, name: str, schedule: Schedule) -> None:
     if schedule.options.get("delay"):
         client.settings(schedule.queue)  # a schedule keeps its TTL, so that must not come from old settings
     words = client._job_options(schedule.queue, **schedule.options)
-    if schedule.catch_up:
-        words.append("CATCHUP")
+    if schedule.catch_up is not None:
+        words.append("CATCHUP" if schedule.catch_up else "NOCATCHUP")
     client.execute("SCHEDULE", name, schedule.when, schedule.queue, schedule.body, _COPY_TIME_MS, *words)
 
 
