@@ -6,13 +6,13 @@ import contextlib
 import dataclasses
 import functools
 import inspect
+from collections.abc import Callable, Coroutine, Iterable, Iterator, Sequence
 from datetime import datetime
-from typing import (TYPE_CHECKING, Any, Callable, Coroutine, Dict, Iterable, Iterator, List, Literal, NoReturn,
-                    Optional, Protocol, Sequence, Tuple, TypeVar, Union, overload)
+from typing import TYPE_CHECKING, Any, Literal, NoReturn, Protocol, TypeVar, overload
 
 from ._connections.durations import Duration
 from ._tasks.batch_making import add_batch, batch_options
-from ._tasks.calls import check_call, checked_calls
+from ._tasks.calls import Call, check_call, checked_calls
 from ._tasks.function import Function
 from ._tasks.offload import in_thread
 from ._tasks.options import changed, check_duration, check_name
@@ -23,7 +23,6 @@ from ._tasks.store import BrokerStore
 from ._tasks.worker import TaskWorker
 from .client import Client
 from .errors import InvalidType, InvalidValue
-from ._tasks.calls import Call
 from .task import P, R, Task, keeping_result
 from .task_format import Message
 from .task_handles import BatchHandle
@@ -53,13 +52,13 @@ class App:
     outbox is the table for Task.enqueue_in. name tells this app's schedules from those of others; see apply.
     """
 
-    def __init__(self, client: Client, *, outbox: str = USUAL_TABLE, name: Optional[str] = None) -> None:
+    def __init__(self, client: Client, *, outbox: str = USUAL_TABLE, name: str | None = None) -> None:
         if not isinstance(client, Client):
             raise InvalidType(f"an App takes a disqo.Client, not {type(client).__name__}")
         self._client = client
         self._registry = Registry(BrokerStore(client), check_table(outbox))
         self._name = None if name is None else check_name("name", name)
-        self._queues: Dict[str, None] = {}  # of the tasks, in their order
+        self._queues: dict[str, None] = {}  # of the tasks, in their order
 
     @overload
     def task(self, function: Callable[P, Coroutine[Any, Any, R]], /) -> AsyncTask[P, R]:  # type: ignore[misc]
@@ -71,19 +70,19 @@ class App:
 
     @overload
     def task(
-        self, /, *, name: Optional[str] = None, queue: str = "default", timeout: Optional[Duration] = None,
-        maxtries: Optional[int] = None, backoff: Optional[Tuple[Duration, Duration]] = None,
-        retry: Optional[Duration] = None, ttl: Optional[Duration] = None, keep: Optional[Duration] = None,
-        priority: Optional[int] = None, group: Optional[str] = None, delay: Optional[Duration] = None,
+        self, /, *, name: str | None = None, queue: str = "default", timeout: Duration | None = None,
+        maxtries: int | None = None, backoff: tuple[Duration, Duration] | None = None,
+        retry: Duration | None = None, ttl: Duration | None = None, keep: Duration | None = None,
+        priority: int | None = None, group: str | None = None, delay: Duration | None = None,
     ) -> _Decorator:
         ...
 
     def task(
-        self, function: Optional[Callable[..., Any]] = None, /, *,
-        name: Optional[str] = None, queue: str = "default", timeout: Optional[Duration] = None,
-        maxtries: Optional[int] = None, backoff: Optional[Tuple[Duration, Duration]] = None,
-        retry: Optional[Duration] = None, ttl: Optional[Duration] = None, keep: Optional[Duration] = None,
-        priority: Optional[int] = None, group: Optional[str] = None, delay: Optional[Duration] = None,
+        self, function: Callable[..., Any] | None = None, /, *,
+        name: str | None = None, queue: str = "default", timeout: Duration | None = None,
+        maxtries: int | None = None, backoff: tuple[Duration, Duration] | None = None,
+        retry: Duration | None = None, ttl: Duration | None = None, keep: Duration | None = None,
+        priority: int | None = None, group: str | None = None, delay: Duration | None = None,
     ) -> Any:
         """Register a function as a task. Use it as a decorator, with or without options.
 
@@ -110,10 +109,10 @@ class App:
         return register if function is None else register(function)
 
     def declare(
-        self, /, *, name: Optional[str] = None, queue: str = "default", maxtries: Optional[int] = None,
-        backoff: Optional[Tuple[Duration, Duration]] = None, retry: Optional[Duration] = None,
-        ttl: Optional[Duration] = None, keep: Optional[Duration] = None, priority: Optional[int] = None,
-        group: Optional[str] = None, delay: Optional[Duration] = None,
+        self, /, *, name: str | None = None, queue: str = "default", maxtries: int | None = None,
+        backoff: tuple[Duration, Duration] | None = None, retry: Duration | None = None,
+        ttl: Duration | None = None, keep: Duration | None = None, priority: int | None = None,
+        group: str | None = None, delay: Duration | None = None,
     ) -> _Decorator:
         """Return a decorator for a task that another program runs. The function only gives the name and the types.
 
@@ -134,7 +133,7 @@ class App:
 
         return register
 
-    def _free_name(self, given: Optional[str], function: Callable[..., Any]) -> str:
+    def _free_name(self, given: str | None, function: Callable[..., Any]) -> str:
         if not callable(function):
             raise InvalidType(f"a task is a function, not {function!r}; give its name as name=")
         name = check_name("name", getattr(function, "__name__", "") if given is None else given)
@@ -180,13 +179,13 @@ class App:
 
     def queue(
         self, pattern: str, /, *,
-        ttl: Optional[Duration] = None, retry: Optional[Duration] = None, maxtries: Optional[int] = None,
-        backoff: Optional[Tuple[Duration, Duration]] = None, keep: Optional[Duration] = None,
-        maxcrashes: Optional[int] = None, onexpire: Optional[Literal["dead", "drop"]] = None,
-        maxjobs: Optional[int] = None, maxbytes: Union[int, str, None] = None, groupmaxjobs: Optional[int] = None,
-        rate: Optional[Tuple[int, Duration]] = None, burst: Optional[int] = None, active: Optional[int] = None,
-        breaker: Optional[Tuple[int, Duration]] = None, fair: bool = False, ordered: bool = False,
-        grouprate: Optional[Tuple[int, Duration]] = None, groupactive: Optional[int] = None,
+        ttl: Duration | None = None, retry: Duration | None = None, maxtries: int | None = None,
+        backoff: tuple[Duration, Duration] | None = None, keep: Duration | None = None,
+        maxcrashes: int | None = None, onexpire: Literal["dead", "drop"] | None = None,
+        maxjobs: int | None = None, maxbytes: int | str | None = None, groupmaxjobs: int | None = None,
+        rate: tuple[int, Duration] | None = None, burst: int | None = None, active: int | None = None,
+        breaker: tuple[int, Duration] | None = None, fair: bool = False, ordered: bool = False,
+        grouprate: tuple[int, Duration] | None = None, groupactive: int | None = None,
     ) -> None:
         """Declare all settings of the queues that match a name or glob, as in QSET. Nothing is sent until apply."""
         self._registry.declarations.add_queue(check_name("pattern", pattern), words_of(
@@ -194,7 +193,7 @@ class App:
             onexpire=onexpire, maxjobs=maxjobs, maxbytes=maxbytes, groupmaxjobs=groupmaxjobs, rate=rate, burst=burst,
             active=active, breaker=breaker, fair=fair, ordered=ordered, grouprate=grouprate, groupactive=groupactive))
 
-    def apply(self) -> List[str]:
+    def apply(self) -> list[str]:
         """Send what queue and Task.periodic have declared. Call it once at each deploy, and not in a worker.
 
         It removes the schedules that an app of this name has declared before and this one does not, and returns
@@ -209,9 +208,9 @@ class App:
         return self._registry.store.unschedule(name)
 
     def batch(
-        self, calls: Iterable[Call], *, then: Call, queue: Optional[str] = None, delay: Optional[Duration] = None,
-        at: Optional[datetime] = None, unique: Optional[str] = None, unique_for: Optional[Duration] = None,
-        priority: Optional[int] = None, clean_up: bool = False,
+        self, calls: Iterable[Call], *, then: Call, queue: str | None = None, delay: Duration | None = None,
+        at: datetime | None = None, unique: str | None = None, unique_for: Duration | None = None,
+        priority: int | None = None, clean_up: bool = False,
     ) -> BatchHandle:
         """Enqueue up to 10,000 tasks, and a final task that runs when all of them have ended.
 
@@ -229,9 +228,9 @@ class App:
         return BatchHandle(registry.store, add_batch(registry, tasks, then, queue, options, priority, clean_up))
 
     async def batch_async(
-        self, calls: Iterable[Call], *, then: Call, queue: Optional[str] = None, delay: Optional[Duration] = None,
-        at: Optional[datetime] = None, unique: Optional[str] = None, unique_for: Optional[Duration] = None,
-        priority: Optional[int] = None, clean_up: bool = False,
+        self, calls: Iterable[Call], *, then: Call, queue: str | None = None, delay: Duration | None = None,
+        at: datetime | None = None, unique: str | None = None, unique_for: Duration | None = None,
+        priority: int | None = None, clean_up: bool = False,
     ) -> BatchHandle:
         """Enqueue a batch without blocking the event loop. Another thread iterates over calls."""
         return await in_thread(lambda: self.batch(
@@ -242,7 +241,7 @@ class App:
         """Return the handle for the id of a batch. It does not ask the broker."""
         return BatchHandle(self._registry.store, id)
 
-    def worker(self, queues: Union[str, Sequence[str], None] = None, **options: Any) -> Worker:
+    def worker(self, queues: str | Sequence[str] | None = None, **options: Any) -> Worker:
         """Return a worker for this app's tasks. The options are those of Worker.
 
         queues: in order of preference. By default, the queues of all registered tasks take turns.

@@ -10,11 +10,11 @@ import hashlib
 import logging
 import math
 import queue as queues
-import socket
 import time
 import weakref
+from collections.abc import Iterator, Sequence
 from fnmatch import fnmatchcase
-from typing import Any, Dict, Iterator, List, Optional, Sequence, Union
+from typing import Any
 from uuid import uuid4
 
 import redis
@@ -74,7 +74,7 @@ class Channel(Routing, virtual.Channel):  # type: ignore[misc]
     held = False
     """Whether a task returns to its queue as soon as its worker is gone, and not only after retry."""
 
-    keep: Optional[float] = None
+    keep: float | None = None
     """For how many seconds the broker keeps the job of a task after it was acknowledged, as history."""
 
     early_ack = False
@@ -82,13 +82,13 @@ class Channel(Routing, virtual.Channel):  # type: ignore[misc]
 
     # These mean what they do in kombu's Redis transport.
     fanout_patterns = True
-    fanout_prefix: Union[bool, str] = True
+    fanout_prefix: bool | str = True
     health_check_interval = 25.0
-    priority_steps: Optional[Sequence[int]] = None
+    priority_steps: Sequence[int] | None = None
     queue_order_strategy = "round_robin"
     retry_on_timeout = False
-    socket_timeout: Optional[float] = None
-    visibility_timeout: Optional[float] = None
+    socket_timeout: float | None = None
+    visibility_timeout: float | None = None
 
     def __init__(self, connection: Any, **kwargs: Any) -> None:
         super().__init__(connection, **kwargs)
@@ -105,21 +105,21 @@ class Channel(Routing, virtual.Channel):  # type: ignore[misc]
         self._fetch_time = min(float(connection.polling_interval or 1), KEEPALIVE_TIME)
         self._rates = Rates()
         self._turns = Turns(self._client, self._prefix, self.queue_order_strategy, self._priority)
-        self._fetcher: Optional[Fetcher] = None
-        self._subscriptions: Dict[str, Subscription] = {}
-        self._no_ack: Dict[str, bool] = {}
+        self._fetcher: Fetcher | None = None
+        self._subscriptions: dict[str, Subscription] = {}
+        self._no_ack: dict[str, bool] = {}
 
-    def _execute(self, *command: Union[str, int]) -> Any:
+    def _execute(self, *command: str | int) -> Any:
         return self._client.execute(*command, limit=self.socket_timeout or ANSWER_TIME)
 
-    def _priority(self, message: Dict[str, Any]) -> int:
+    def _priority(self, message: dict[str, Any]) -> int:
         return priority(message, self.priority_steps, self.highest_first)
 
-    def _lifetime(self, settings: Dict[str, Any]) -> Lifetime:
+    def _lifetime(self, settings: dict[str, Any]) -> Lifetime:
         return lifetime_of(settings, self._spread)
 
     def basic_publish(
-            self, message: Dict[str, Any], exchange: str, routing_key: str, **kwargs: Any) -> Any:
+            self, message: dict[str, Any], exchange: str, routing_key: str, **kwargs: Any) -> Any:
         """Publish a message.
 
         After a lost connection, kombu does it again with the same properties, although the first
@@ -149,7 +149,7 @@ class Channel(Routing, virtual.Channel):  # type: ignore[misc]
         is_single = calls.is_last_publish() and not self.retry_on_timeout and not followups.in_worker()
         return "" if is_single else one_call_key()
 
-    def _route(self, message: Dict[str, Any], exchange: str, routing_key: str, **kwargs: Any) -> Any:
+    def _route(self, message: dict[str, Any], exchange: str, routing_key: str, **kwargs: Any) -> Any:
         """Send a message to its queues. Unlike kombu's basic_publish, which encodes the body, this can be repeated."""
         if self._is_undeclared_fanout(exchange):
             return self._put_fanout(exchange, message, routing_key)
@@ -160,14 +160,14 @@ class Channel(Routing, virtual.Channel):  # type: ignore[misc]
             return self.typeof(exchange).deliver(message, exchange, routing_key, **kwargs)
         return self._put(routing_key, message, **kwargs)
 
-    def _put(self, queue: str, message: Dict[str, Any], key: str = "", **kwargs: Any) -> None:
+    def _put(self, queue: str, message: dict[str, Any], key: str = "", **kwargs: Any) -> None:
         if not retries.hand_over(self._client, self._prefix, queue, message):
             if calls.continues_work() or tasks.is_retry(message):
                 chords.note(message, followups.add(self, Step(queue, message, key)))
             else:
                 chords.note(message, self._add(queue, message, key, followup=False))
 
-    def _add(self, queue: str, message: Dict[str, Any], key: str, followup: bool) -> str:
+    def _add(self, queue: str, message: dict[str, Any], key: str, followup: bool) -> str:
         """Add the job of a message, and return its id.
 
         An ORDERED queue refuses delays and priorities. Accepted work does without: its worker waits for the eta.
@@ -179,7 +179,7 @@ class Channel(Routing, virtual.Channel):  # type: ignore[misc]
                 raise
         return self._addjob(queue, message, key, followup, in_order=True)
 
-    def _addjob(self, queue: str, message: Dict[str, Any], key: str, followup: bool, in_order: bool) -> str:
+    def _addjob(self, queue: str, message: dict[str, Any], key: str, followup: bool, in_order: bool) -> str:
         settings = {} if is_reply(message) else self._client._settings.for_add(self._prefix + queue)
         # RETRY 0 would lose the prefetched tasks of a worker that stops.
         retry = self.retry if self._retry_is_given else settings.get("retry") or self.retry
@@ -222,7 +222,7 @@ class Channel(Routing, virtual.Channel):  # type: ignore[misc]
         replies = [answer[0] for answer in answers if answer and isinstance(answer[0], list)]
         return any(count for reply in replies for count in reply[1:])
 
-    def _broadcasts_unbound(self, exchange: str, message: Dict[str, Any]) -> bool:
+    def _broadcasts_unbound(self, exchange: str, message: dict[str, Any]) -> bool:
         """Broadcast a message for an undeclared exchange without bindings, and return whether anybody has got it.
 
         PUBSUB misses the subscribers at nodes that the client does not know, as behind a load balancer. PUBLISH
@@ -237,7 +237,7 @@ class Channel(Routing, virtual.Channel):  # type: ignore[misc]
     def _fanout_channel(self, exchange: str) -> str:
         return self._prefix + (self.fanout_prefix if isinstance(self.fanout_prefix, str) else "") + exchange
 
-    def _get(self, queue: str, timeout: Optional[float] = None) -> Dict[str, Any]:
+    def _get(self, queue: str, timeout: float | None = None) -> dict[str, Any]:
         while True:
             seconds = _MOVE_TIME if self._spread and self._has_job(queue) else 0
             jobs = jobs_of(self._client._getjob([self._prefix + queue], 1, seconds, self.held))
@@ -255,13 +255,13 @@ class Channel(Routing, virtual.Channel):  # type: ignore[misc]
 
         Ask before GETJOB: that makes other nodes send their jobs, and no node shows a job that is on its way.
         """
-        def shows_job(answer: Optional[List[Any]]) -> bool:
+        def shows_job(answer: list[Any] | None) -> bool:
             return bool(answer and answer[0] and isinstance(answer[0], list))
 
         peek = ("QPEEK", self._prefix + queue, 1)
         return shows_job(self._client._pipeline([(*peek, "LOCAL")])) or any(map(shows_job, self._client._survey(*peek)))
 
-    def _hold(self, job: Job, queue: str, tries: int) -> Optional[Dict[str, Any]]:
+    def _hold(self, job: Job, queue: str, tries: int) -> dict[str, Any] | None:
         """Keep a job, and return its message. If it has none, bury it. A job with only steps left ends here too."""
         self.qos.hold(job.delivery, queue, tries, None if repeats(job.id) else lambda: self._add_again(job))
         try:
@@ -298,7 +298,7 @@ class Channel(Routing, virtual.Channel):  # type: ignore[misc]
             self.qos.ack(message.delivery_tag)
         return message
 
-    def queue_declare(self, queue: Optional[str] = None, passive: bool = False, **kwargs: Any) -> Any:
+    def queue_declare(self, queue: str | None = None, passive: bool = False, **kwargs: Any) -> Any:
         """Declare a queue. Workers do not use its size, so only a passive declaration needs the right to read that."""
         queue = queue or f"amq.gen-{uuid4()}"
         if passive:
@@ -350,14 +350,14 @@ class Channel(Routing, virtual.Channel):  # type: ignore[misc]
         if not filtered or fnmatchcase(key, pattern.replace("#", "*")):
             self._inbox.put(functools.partial(self._deliver_broadcast, queue, message))
 
-    def _deliver_broadcast(self, queue: str, message: Dict[str, Any]) -> bool:
+    def _deliver_broadcast(self, queue: str, message: dict[str, Any]) -> bool:
         if queue not in self._active_queues:
             return False
         worker.broadcast.set(message["properties"]["delivery_tag"])
         self.connection._callbacks[queue](message)
         return True
 
-    def _job_queues(self) -> List[str]:
+    def _job_queues(self) -> list[str]:
         return [queue for queue in dict.fromkeys(list(self._active_queues)) if queue not in self._subscriptions]
 
     def _ask(self) -> None:
@@ -402,14 +402,14 @@ class Channel(Routing, virtual.Channel):  # type: ignore[misc]
         """Whether the channel still wants jobs."""
         return bool(self._fetcher and not self._fetcher.closed and self._job_queues())
 
-    def _pass(self, queue: str, tag: str, message: Dict[str, Any]) -> None:
+    def _pass(self, queue: str, tag: str, message: dict[str, Any]) -> None:
         if queue in self._active_queues:
             self._turns.served(queue, message)
             self._inbox.put(functools.partial(self._deliver, queue, tag, message))
         else:  # the consumer was cancelled meanwhile
             self.qos.give_back(tag)
 
-    def _deliver(self, queue: str, tag: str, message: Dict[str, Any]) -> bool:
+    def _deliver(self, queue: str, tag: str, message: dict[str, Any]) -> bool:
         if queue not in self._active_queues or self.qos.is_lost(tag):
             self.qos.give_back(tag)
         if not self.qos.pass_on(tag):
@@ -497,7 +497,7 @@ class Transport(virtual.Transport):  # type: ignore[misc]
         self.inbox.close()
         self.leases.close()
 
-    def drain_events(self, connection: Any, timeout: Optional[float] = None) -> None:
+    def drain_events(self, connection: Any, timeout: float | None = None) -> None:
         """Wait for a message, and call its consumer."""
         end = None if timeout is None else time.monotonic() + timeout
         while True:
@@ -505,7 +505,7 @@ class Transport(virtual.Transport):  # type: ignore[misc]
             try:
                 item = self.inbox.get(None if end is None else max(0, end - time.monotonic()))
             except queues.Empty:
-                raise socket.timeout() from None
+                raise TimeoutError() from None
             if item():
                 return
 
@@ -536,10 +536,10 @@ def _unless_forbidden() -> Iterator[None]:
             raise
 
 
-_clients: "weakref.WeakValueDictionary[str, Client]" = weakref.WeakValueDictionary()
+_clients: weakref.WeakValueDictionary[str, Client] = weakref.WeakValueDictionary()
 
 
-def _shared_client(addresses: List[str], settings: Dict[str, Any]) -> Client:
+def _shared_client(addresses: list[str], settings: dict[str, Any]) -> Client:
     """Return the client of this process for these nodes.
 
     So a new connection of kombu knows the nodes that HELLO has named to the others.

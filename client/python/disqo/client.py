@@ -2,9 +2,10 @@
 
 import math
 import time
+from collections.abc import Iterable, Sequence
 from contextlib import suppress
 from functools import partial
-from typing import Any, Dict, Iterable, List, Optional, Sequence, Tuple, Type, TypeVar, Union
+from typing import Any, Self
 
 import redis
 
@@ -22,8 +23,7 @@ from .errors import (NODE_FAILURES, Action, DisqoError, InvalidValue, Unreachabl
                      refusal, temporary)
 from .results import Outcome, outcome_of
 
-Text = Union[str, bytes]
-C = TypeVar("C", bound="Client")
+Text = str | bytes
 
 USUAL_TTL = 86400  # seconds; what the broker gives if the producer says nothing
 SECONDS_MAX = 4294967295  # the longest TTL, 136 years
@@ -33,16 +33,16 @@ _SILENT = b"incomplete: no answer from "
 _WAIT_TIME = 5.0  # seconds; the longest wait of one WAITJOB. A node that hangs is noticed only after it.
 
 
-def _unless_empty(key: Optional[Text]) -> Optional[Text]:
+def _unless_empty(key: Text | None) -> Text | None:
     return None if isinstance(key, (str, bytes)) and not key else key
 
 
-def _may_be_copy(shown: Dict[str, Any]) -> bool:
+def _may_be_copy(shown: dict[str, Any]) -> bool:
     """Whether another node may know the state of a job better. A node calls its copy of a queued job active."""
     return shown["state"] == b"active" and "worker-addr" not in shown and len(shown["nodes-delivered"]) > 1
 
 
-def _cut_silent(reply: Any) -> Tuple[Any, int]:
+def _cut_silent(reply: Any) -> tuple[Any, int]:
     """Return a reply to CLUSTER without its note about the nodes that have not answered, and their number."""
     last = reply[-1] if isinstance(reply, list) and reply else None
     if isinstance(last, bytes) and last.startswith(_SILENT):
@@ -81,13 +81,13 @@ class Client:
         given = [address for address in map(str.strip, addresses) if address != ""]
         discover = bool(discover) or str(discover) == ""
         nodes = self._nodes = Nodes(given or ["127.0.0.1"], self._options, discover, bool(spread))
-        self._held: Dict[str, List[Optional[Release]]] = {}  # see _getjob
+        self._held: dict[str, list[Release | None]] = {}  # see _getjob
         self._survey_at = 0.0  # time.monotonic() from which _survey asks the cluster again
         # A reference to self would keep the connections of a dropped client until the garbage collector runs.
         self._settings = Settings(lambda queue: _execute(nodes, ("QGET", queue), ANSWER_TIME))
 
     @classmethod
-    def from_env(cls: Type[C], **options: Any) -> C:
+    def from_env(cls, **options: Any) -> Self:
         """Return a client for the URL in DISQO_URL, or for 127.0.0.1:7711. options override parts of the URL."""
         return cls(from_environment(), **options)
 
@@ -95,7 +95,7 @@ class Client:
         """End all connections."""
         self._nodes.close()
 
-    def __enter__(self) -> "Client":
+    def __enter__(self) -> Self:
         return self
 
     def __exit__(self, *_: object) -> None:
@@ -104,24 +104,24 @@ class Client:
     def add(
         self, queue: Text, body: Text, *,
         delay: Duration = 0,
-        retry: Optional[Duration] = None,
-        ttl: Optional[Duration] = None,
-        priority: Optional[int] = None,
-        maxtries: Optional[int] = None,
-        backoff: Optional[Tuple[Duration, Duration]] = None,
-        maxlen: Optional[int] = None,
-        unique: Optional[Text] = None,
-        unique_for: Optional[Duration] = None,
-        replicate: Optional[int] = None,
-        sync: Optional[int] = None,
+        retry: Duration | None = None,
+        ttl: Duration | None = None,
+        priority: int | None = None,
+        maxtries: int | None = None,
+        backoff: tuple[Duration, Duration] | None = None,
+        maxlen: int | None = None,
+        unique: Text | None = None,
+        unique_for: Duration | None = None,
+        replicate: int | None = None,
+        sync: int | None = None,
         asynchronous: bool = False,
         timeout: Duration = 5,
         repeat: bool = False,
-        keep: Optional[Duration] = None,
-        group: Optional[Text] = None,
+        keep: Duration | None = None,
+        group: Text | None = None,
         followup: bool = False,
         replace: bool = False,
-        max_delay: Optional[Duration] = None,
+        max_delay: Duration | None = None,
     ) -> str:
         """Add a job, and return its id. The options are those of add_many."""
         ids = self.add_many(
@@ -135,25 +135,25 @@ class Client:
     def add_many(
         self, queue: Text, bodies: Iterable[Text], *,
         delay: Duration = 0,
-        retry: Optional[Duration] = None,
-        ttl: Optional[Duration] = None,
-        priority: Optional[int] = None,
-        maxtries: Optional[int] = None,
-        backoff: Optional[Tuple[Duration, Duration]] = None,
-        maxlen: Optional[int] = None,
-        unique: Optional[Text] = None,
-        unique_for: Optional[Duration] = None,
-        replicate: Optional[int] = None,
-        sync: Optional[int] = None,
+        retry: Duration | None = None,
+        ttl: Duration | None = None,
+        priority: int | None = None,
+        maxtries: int | None = None,
+        backoff: tuple[Duration, Duration] | None = None,
+        maxlen: int | None = None,
+        unique: Text | None = None,
+        unique_for: Duration | None = None,
+        replicate: int | None = None,
+        sync: int | None = None,
         asynchronous: bool = False,
         timeout: Duration = 5,
         repeat: bool = False,
-        keep: Optional[Duration] = None,
-        group: Optional[Text] = None,
+        keep: Duration | None = None,
+        group: Text | None = None,
         followup: bool = False,
         replace: bool = False,
-        max_delay: Optional[Duration] = None,
-    ) -> List[str]:
+        max_delay: Duration | None = None,
+    ) -> list[str]:
         """Add several jobs in one round trip, and return their ids.
 
         The options are those of ADDJOB. Times are seconds or timedelta, and are rounded up.
@@ -210,19 +210,19 @@ class Client:
         return [r.decode() for r in replies]
 
     def _job_options(
-        self, queue: Text, *, delay: Duration = 0, retry: Optional[Duration] = None, ttl: Optional[Duration] = None,
-        priority: Optional[int] = None, maxtries: Optional[int] = None,
-        backoff: Optional[Tuple[Duration, Duration]] = None, maxlen: Optional[int] = None,
-        unique: Optional[Text] = None, unique_for: Optional[Duration] = None, replicate: Optional[int] = None,
-        sync: Optional[int] = None, keep: Optional[Duration] = None, group: Optional[Text] = None,
-        replace: bool = False, max_delay: Optional[Duration] = None,
-    ) -> List[Union[Text, int]]:
+        self, queue: Text, *, delay: Duration = 0, retry: Duration | None = None, ttl: Duration | None = None,
+        priority: int | None = None, maxtries: int | None = None,
+        backoff: tuple[Duration, Duration] | None = None, maxlen: int | None = None,
+        unique: Text | None = None, unique_for: Duration | None = None, replicate: int | None = None,
+        sync: int | None = None, keep: Duration | None = None, group: Text | None = None,
+        replace: bool = False, max_delay: Duration | None = None,
+    ) -> list[Text | int]:
         """Return the words of ADDJOB or SCHEDULE for the options of add_many."""
         unique = _unless_empty(unique)
         group = _unless_empty(group)
         if delay and ttl is None:
             ttl = min(seconds_of(delay) + self._settings.for_add(queue).get("ttl", USUAL_TTL), SECONDS_MAX)
-        words: List[Union[Text, int]] = []
+        words: list[Text | int] = []
         for name, duration in (("DELAY", delay or None), ("RETRY", retry), ("TTL", ttl), ("KEEP", keep)):
             if duration is not None:
                 words += [name, math.ceil(seconds_of(duration))]
@@ -241,7 +241,7 @@ class Client:
             words += ["GROUP", group]
         return words
 
-    def _add_jobs(self, commands: Sequence[Command], followup: bool, limit: float, repeat: bool) -> List[Any]:
+    def _add_jobs(self, commands: Sequence[Command], followup: bool, limit: float, repeat: bool) -> list[Any]:
         """Run ADDJOBs, and return their replies."""
         asides = self._settings.refresh({command[1] for command in commands})
         if followup:
@@ -249,7 +249,7 @@ class Client:
         return add_jobs(self._nodes, commands, limit, repeat, followup, asides)
 
     @own_errors()
-    def find(self, queue: Text, key: Text) -> Optional[str]:
+    def find(self, queue: Text, key: Text) -> str | None:
         """Return the id of the unfinished job with a key, or None. A dead job is unfinished.
 
         If a fault has left several, it is the newest. If a silent node may have the job, the error is Unanswered.
@@ -270,20 +270,20 @@ class Client:
         return cancel_key(self._nodes, queue, key)
 
     @own_errors()
-    def progress(self, job: str) -> Optional[str]:
+    def progress(self, job: str) -> str | None:
         """Return what the handler of the job with this id has last said with Job.progress, or None."""
         text = self._show_at_owner(job).get("progress")
         return text.decode(errors="replace") if text else None
 
-    def _show_at_owner(self, job: str) -> Dict[str, Any]:
+    def _show_at_owner(self, job: str) -> dict[str, Any]:
         """Return the latest fields of a job, which a copy may lack. There are none if no node has the job."""
         return fields(_execute(self._nodes, ("SHOW", job, "FULL", "CLUSTER"), ANSWER_TIME) or [])
 
-    def settings(self, queue: Text) -> Dict[str, Any]:
+    def settings(self, queue: Text) -> dict[str, Any]:
         """Return what QSET has set for a queue, by the names of QGET. It may be five seconds old."""
         return self._settings.of(queue)
 
-    def show(self, job: str, *, local: bool = False) -> Optional[Dict[str, Any]]:
+    def show(self, job: str, *, local: bool = False) -> dict[str, Any] | None:
         """Return the fields of SHOW FULL for the job with this id, or None if no node has it.
 
         The client's own node answers if it knows the job's state, so a frozen node delays only the search for other
@@ -303,7 +303,7 @@ class Client:
             shown["state"] = b"active"
         return shown
 
-    def _show_copy(self, job: str, local: bool = False) -> Optional[Dict[str, Any]]:
+    def _show_copy(self, job: str, local: bool = False) -> dict[str, Any] | None:
         """Return the fields of the nearest copy of a job. That is enough for a worker, which needs only its options."""
         reply = self._tell("SHOW", [job], "FULL", "LOCAL")[0]
         if reply is None and not local:
@@ -319,7 +319,7 @@ class Client:
             return e
 
     @own_errors()
-    def wait(self, job: str, timeout: Optional[Duration] = None) -> Outcome:
+    def wait(self, job: str, timeout: Duration | None = None) -> Outcome:
         """Wait until the job with this id has ended, and return its outcome.
 
         It changes to another node if one is lost, and outlasts outages. Add the job with keep:
@@ -361,7 +361,7 @@ class Client:
         return reply
 
     @own_errors()
-    def execute(self, *command: Union[Text, int], limit: float = ANSWER_TIME) -> Any:
+    def execute(self, *command: Text | int, limit: float = ANSWER_TIME) -> Any:
         """Run any command at one of the nodes, and return its reply. Texts are bytes by default.
 
         If a node does not reply within limit seconds, the next one is asked. So the command may
@@ -385,7 +385,7 @@ class Client:
         A held job returns to its queue when its connection ends. So nothing else uses that
         connection until _release() was called for all jobs that came with it.
         """
-        words: List[Union[Text, int]] = ["COUNT", count, "WITHCOUNTERS", "WITHTOKEN", "WITHTRIES", "WITHKICKS"]
+        words: list[Text | int] = ["COUNT", count, "WITHCOUNTERS", "WITHTOKEN", "WITHTRIES", "WITHKICKS"]
         words += ["TIMEOUT", math.ceil(seconds * 1000)] if seconds else ["NOHANG"]
         words += ["HELD", "WITHCRASHES"] if held else []
         words += ["FROM", *queues]
@@ -393,7 +393,7 @@ class Client:
 
     def _get(self, node: Node, words: Command, seconds: float, held: bool) -> Any:
         node.close_spare()
-        kept: List[Release] = []
+        kept: list[Release] = []
         reply = self._nodes.run(node, [["GETJOB", *words]], seconds + ANSWER_TIME, kept if held else None)[0]
         self._hold(reply if isinstance(reply, list) else [], kept)
         if action(reply) is Action.OTHER_NODE_IF_ACCEPTED:
@@ -404,7 +404,7 @@ class Client:
             raise reply
         return reply
 
-    def _hold(self, rows: List[Any], kept: List[Release]) -> None:
+    def _hold(self, rows: list[Any], kept: list[Release]) -> None:
         """If GETJOB has kept its connection, let that last until the jobs in these rows are released."""
         if not kept:
             return
@@ -440,7 +440,7 @@ class Client:
         return self._nodes.first(ask)
 
     @own_errors()
-    def _pipeline(self, commands: Sequence[Command], *, limit: float = ANSWER_TIME, repeat: bool = True) -> List[Any]:
+    def _pipeline(self, commands: Sequence[Command], *, limit: float = ANSWER_TIME, repeat: bool = True) -> list[Any]:
         """Run commands in one round trip at the first node that answers within limit seconds.
 
         Error replies are returned, not raised. Without repeat, no second node is asked if the
@@ -448,14 +448,14 @@ class Client:
         """
         return self._nodes.first(lambda node: self._nodes.run(node, commands, limit, repeat=repeat), repeat)
 
-    def _everywhere(self, commands: Sequence[Command], *, limit: float = ANSWER_TIME) -> List[Optional[List[Any]]]:
+    def _everywhere(self, commands: Sequence[Command], *, limit: float = ANSWER_TIME) -> list[list[Any] | None]:
         """Run commands at each node, and return its replies, or None if it does not answer or is avoided.
 
         Error replies are returned, not raised. It is an error if no node answers.
         """
         return self._nodes.each(lambda node: self._nodes.run(node, commands, limit))
 
-    def _survey(self, *command: Union[Text, int]) -> List[Optional[List[Any]]]:
+    def _survey(self, *command: Text | int) -> list[list[Any] | None]:
         """Run a read of a queue with LOCAL as _everywhere does, and with CLUSTER for nodes without a known address.
 
         After a failure, CLUSTER is left out for a while, so that a frozen node does not delay one call after another.
@@ -471,11 +471,11 @@ class Client:
         reply, silent = _cut_silent(reply)
         return [*answers, None if isinstance(reply, Exception) else [reply], *[None] * silent]
 
-    def _scan(self, queue: Text, *states: str, most: int) -> List[Dict[str, Any]]:
+    def _scan(self, queue: Text, *states: str, most: int) -> list[dict[str, Any]]:
         """Return the fields of a queue's jobs in these states, up to most from each node that answers."""
         words = ["COUNT", str(_SCAN_STEP), "REPLY", "all", *[word for state in states for word in ("STATE", state)]]
 
-        def scan_node(node: Node, scope: str = "LOCAL") -> List[Any]:
+        def scan_node(node: Node, scope: str = "LOCAL") -> list[Any]:
             cursor, rows = b"0", []
             while True:
                 reply = self._nodes.run(node, [("JSCAN", cursor, "QUEUE", queue, *words, scope)], ANSWER_TIME)[0]
@@ -494,18 +494,18 @@ class Client:
         return list({job["id"]: job for job in jobs}.values())
 
     def _tell(
-        self, command: str, jobs: Sequence[str], *words: Union[Text, int],
+        self, command: str, jobs: Sequence[str], *words: Text | int,
         limit: float = ANSWER_TIME,
-    ) -> List[Any]:
+    ) -> list[Any]:
         """Run ACKJOB, NACK, BURY, WORKING or SHOW for each job, and return the replies, with errors.
 
         Any node passes the command on to the job's owner. Another node is asked only after a temporary error.
         """
         return self._tell_each([(command, job, *words) for job in jobs], limit)
 
-    def _tell_each(self, commands: Sequence[Command], limit: float) -> List[Any]:
+    def _tell_each(self, commands: Sequence[Command], limit: float) -> list[Any]:
         """Run commands as _tell does."""
-        replies: Dict[int, Any] = {}
+        replies: dict[int, Any] = {}
         pending = list(range(len(commands)))
 
         def ask(node: Node) -> None:

@@ -1,8 +1,9 @@
 """The errors of this package, and what to do about each error of the broker."""
 
+from collections.abc import Iterator
 from contextlib import contextmanager
 from enum import Enum, auto
-from typing import Any, Dict, Iterator, List, Optional, Tuple, Type
+from typing import Any
 
 import redis
 
@@ -53,7 +54,7 @@ class AddError(DisqoError):
     ids has the ids of a batch, with None for each refused job.
     """
 
-    ids: List[Optional[str]] = []
+    ids: list[str | None] = []
 
 
 class QueuePaused(AddError):
@@ -83,12 +84,12 @@ class UnconfirmedCopies(NotEnoughCopies, Unanswered):
 class _Foreign(DisqoError):
     """The base of the classes that own() makes."""
 
-    def __reduce__(self) -> Tuple[Any, ...]:
+    def __reduce__(self) -> tuple[Any, ...]:
         """pickle cannot find such a class by its name, and Celery pickles the error of a task."""
         return own, (type(self).__bases__[1](*self.args),)
 
 
-_own_classes: Dict[type, Type[DisqoError]] = {}
+_own_classes: dict[type, type[DisqoError]] = {}
 
 
 def own(error: Exception) -> DisqoError:
@@ -159,7 +160,7 @@ def code(reply: Any) -> str:
     return _CODES.get(type(reply).__name__) or str(reply).split(" ", 1)[0]
 
 
-def action(reply: Any) -> Optional[Action]:
+def action(reply: Any) -> Action | None:
     """Return what to do about a reply, or None if it is no error."""
     if not isinstance(reply, Exception):
         return None
@@ -181,7 +182,7 @@ def broke(error: DisqoError) -> bool:
     return failed or code(cause) == "LEAVING"
 
 
-def refusal(reply: Exception, ids: List[Optional[str]]) -> AddError:
+def refusal(reply: Exception, ids: list[str | None]) -> AddError:
     """Return the error for a refused ADDJOB."""
     other = UnconfirmedAdd if action(reply) is Action.REPEAT_WITH_KEY else AddError
     error = _BY_CODE.get(code(reply), other)(str(reply))

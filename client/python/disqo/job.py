@@ -2,7 +2,7 @@
 
 import threading
 from dataclasses import dataclass, field
-from typing import Any, List, Optional
+from typing import Any
 
 from ._connections.replies import fields
 from ._steps.journal import Journal
@@ -35,15 +35,15 @@ class Job:
     """How often the job has come back from being dead."""
     _expired_leases: int = field(default=0, init=False, repr=False)
     _crashes: int = field(default=0, init=False, repr=False)
-    _max_tries: Optional[int] = field(default=None, init=False, repr=False)  # once the broker has been asked
-    _task: Optional[str] = field(default=None, init=False, repr=False)  # the name in its body
+    _max_tries: int | None = field(default=None, init=False, repr=False)  # once the broker has been asked
+    _task: str | None = field(default=None, init=False, repr=False)  # the name in its body
     _is_batch: bool = field(default=False, init=False, repr=False)
     _read_body: object = field(default=None, init=False, repr=False)  # a task's body, which is parsed only once
-    _next_body: Optional[bytes] = field(default=None, init=False, repr=False)
-    _journal: Optional[Journal] = field(default=None, init=False, repr=False)  # of a task's steps
+    _next_body: bytes | None = field(default=None, init=False, repr=False)
+    _journal: Journal | None = field(default=None, init=False, repr=False)  # of a task's steps
     _result: object = field(default=None, init=False, repr=False)
-    _client: Optional[Client] = field(default=None, init=False, repr=False)
-    _leases: Optional[Leases] = field(default=None, init=False, repr=False)
+    _client: Client | None = field(default=None, init=False, repr=False)
+    _leases: Leases | None = field(default=None, init=False, repr=False)
 
     def progress(self, text: Text) -> None:
         """Say how far the job is, for Client.progress and the dashboard, which shows "42%" as a bar.
@@ -54,7 +54,7 @@ class Job:
         if self._leases:
             self._leases.set_progress(self.delivery, encoded)
 
-    def group(self) -> Optional[str]:
+    def group(self) -> str | None:
         """Return the key of the job's group, or None. It asks the broker, so call it while the handler runs."""
         shown = self._client._show_copy(self.id) if self._client else None
         return shown["group"].decode(errors="surrogateescape") if shown and "group" in shown else None
@@ -91,7 +91,7 @@ class Job:
             raise InvalidType(f"a body is str or bytes, not {type(body).__name__}")
         self._next_body = body.encode() if isinstance(body, str) else body
 
-    def _body_for_nack(self) -> Optional[bytes]:
+    def _body_for_nack(self) -> bytes | None:
         """Return the body with which the job comes again, with the steps of a task, or None to leave it as it is."""
         if self._journal is None:
             return self._next_body
@@ -120,7 +120,7 @@ class Job:
         return f"{task_prefix(self.delivery)}job {self.id} of {printable(self.queue)}"
 
 
-def jobs_of(reply: Any) -> List[Job]:
+def jobs_of(reply: Any) -> list[Job]:
     """Return the jobs in a reply of Client._getjob."""
     jobs = []
     for queue, id, body, *rest in reply or []:

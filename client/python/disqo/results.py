@@ -2,7 +2,7 @@
 
 import json
 from dataclasses import dataclass
-from typing import Any, List, Optional, Union
+from typing import Any
 
 from ._worker.job_log import log, printable, task_prefix
 
@@ -15,13 +15,13 @@ class Outcome:
 
     status: str
     """"done", "dead", or "gone" if the job was deleted, has expired, or is not known any more."""
-    result: Optional[bytes] = None
+    result: bytes | None = None
     """The result of a job that is done. None if it has none, which differs from an empty one."""
-    reason: Optional[str] = None
+    reason: str | None = None
     """Why a job is dead: the first line of its reason."""
 
 
-def outcome_of(reply: List[Any]) -> Outcome:
+def outcome_of(reply: list[Any]) -> Outcome:
     """Return the outcome in a reply to WAITJOB WITHRESULT."""
     status, text = reply[0].decode(), reply[1]
     if status == "dead":
@@ -29,7 +29,7 @@ def outcome_of(reply: List[Any]) -> Outcome:
     return Outcome(status, result=text)
 
 
-def result_option(job: str, result: object) -> List[Union[str, bytes]]:
+def result_option(job: str, result: object) -> list[str | bytes]:
     """Return the option of ACKJOB for a job's result, if it has one that the broker can take."""
     if result is None:
         return []

@@ -4,9 +4,9 @@ from __future__ import annotations
 
 import copy
 import functools
-import sys
+from collections.abc import Callable, Coroutine
 from datetime import datetime
-from typing import TYPE_CHECKING, Any, Callable, Coroutine, Dict, Generic, Literal, Optional, Tuple, TypeVar
+from typing import TYPE_CHECKING, Any, Generic, Literal, ParamSpec, Self, TypeVar
 
 from ._connections.durations import Duration
 from ._tasks.calls import Call
@@ -21,16 +21,8 @@ from .errors import InvalidValue
 from .task_format import write_body
 from .task_handles import Handle
 
-if sys.version_info >= (3, 10):
-    from typing import ParamSpec
-elif TYPE_CHECKING:
-    from typing_extensions import ParamSpec
-else:
-    ParamSpec = TypeVar  # enough for Generic, since annotations are not evaluated
-
 P = ParamSpec("P")
 R = TypeVar("R")
-SomeTask = TypeVar("SomeTask", bound="Task[Any, Any]")
 
 Transaction = object
 """A cursor, connection or session. docs/develop/outbox.md lists those that work."""
@@ -57,7 +49,7 @@ class Task(Generic[P, R]):
         self._original = original
         self._queue = queue
         self._options = options
-        self._catch_up: Optional[bool] = None
+        self._catch_up: bool | None = None
 
     def __repr__(self) -> str:
         return f"<disqo.Task {self._function.name}>"
@@ -68,23 +60,23 @@ class Task(Generic[P, R]):
         return value
 
     def using(
-        self: SomeTask, *,
-        queue: Optional[str] = None,
-        delay: Optional[Duration] = None,
-        at: Optional[datetime] = None,
-        unique: Optional[str] = None,
-        unique_for: Optional[Duration] = None,
-        replace: Optional[bool] = None,
-        max_delay: Optional[Duration] = None,
-        group: Optional[str] = None,
-        priority: Optional[int] = None,
-        maxtries: Optional[int] = None,
-        backoff: Optional[Tuple[Duration, Duration]] = None,
-        retry: Optional[Duration] = None,
-        ttl: Optional[Duration] = None,
-        keep: Optional[Duration] = None,
-        catch_up: Optional[bool] = None,
-    ) -> SomeTask:
+        self, *,
+        queue: str | None = None,
+        delay: Duration | None = None,
+        at: datetime | None = None,
+        unique: str | None = None,
+        unique_for: Duration | None = None,
+        replace: bool | None = None,
+        max_delay: Duration | None = None,
+        group: str | None = None,
+        priority: int | None = None,
+        maxtries: int | None = None,
+        backoff: tuple[Duration, Duration] | None = None,
+        retry: Duration | None = None,
+        ttl: Duration | None = None,
+        keep: Duration | None = None,
+        catch_up: bool | None = None,
+    ) -> Self:
         """Return this task with other options, which are those of Client.add_many. None changes nothing.
 
         at: when the task is due, with a time zone. It takes the place of delay.
@@ -161,13 +153,13 @@ class Task(Generic[P, R]):
         """Create a schedule now, in place of any with that name. It stays until App.unschedule. See periodic."""
         self._registry.store.schedule(check_name("name", name), self._schedule(when, args, kwargs))
 
-    def _schedule(self, when: str, args: Tuple[Any, ...], kwargs: Dict[str, Any]) -> Schedule:
+    def _schedule(self, when: str, args: tuple[Any, ...], kwargs: dict[str, Any]) -> Schedule:
         if "at" in self._options or self._options.get("replace"):
             raise InvalidValue("a schedule can have neither at nor replace")
         body = write_body(self._function.name, self._function.bind(args, kwargs)[1], {})
         return Schedule(when, self._queue, body, self._options, self._catch_up)
 
-    def find(self, key: str) -> Optional[Handle[R]]:
+    def find(self, key: str) -> Handle[R] | None:
         """Return the unfinished job with a key in this task's queue, or None. Tasks of one queue share their keys."""
         job = self._registry.store.find(self._queue, key)
         return None if job is None else self.handle(job)
@@ -180,7 +172,7 @@ class Task(Generic[P, R]):
         """Return the handle for the id of a job of this task. It does not ask the broker."""
         return Handle(self._registry.store, self._function, id)
 
-    def _bind(self, args: Tuple[Any, ...], kwargs: Dict[str, Any]) -> Tuple[Dict[str, Any], Dict[str, Any]]:
+    def _bind(self, args: tuple[Any, ...], kwargs: dict[str, Any]) -> tuple[dict[str, Any], dict[str, Any]]:
         """Return the arguments for a single job, as Function.bind does."""
         if self._catch_up:
             raise InvalidValue(f"cannot enqueue {self._function.name} with catch_up, which is only for schedules")

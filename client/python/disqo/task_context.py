@@ -1,10 +1,11 @@
 """What a running task knows about itself."""
 
 import threading
+from collections.abc import Awaitable, Callable, Iterable
 from contextvars import ContextVar
 from dataclasses import dataclass, field
 from datetime import datetime
-from typing import Any, Awaitable, Callable, Dict, Iterable, List, Optional, TypeVar, Union, overload
+from typing import Any, TypeVar, overload
 
 from ._connections.durations import Duration
 from ._steps.batch import BatchStep
@@ -32,10 +33,10 @@ class RunningTask:
     """
 
     job: Job
-    headers: Dict[str, str]
-    counts: Optional[Counts]
+    headers: dict[str, str]
+    counts: Counts | None
     """How the tasks of a batch have ended, if this is its final task."""
-    _read_failed: Callable[[], List[FailedTask]] = field(default=list, repr=False, compare=False)
+    _read_failed: Callable[[], list[FailedTask]] = field(default=list, repr=False, compare=False)
     _journal: Journal = field(default_factory=lambda: Journal(b"{}", Link()), repr=False, compare=False)
 
     @property
@@ -47,11 +48,11 @@ class RunningTask:
         """Return whether the task is dead if it fails now. See Job.is_last_try."""
         return self.job.is_last_try()
 
-    def failed_tasks(self) -> List[FailedTask]:
+    def failed_tasks(self) -> list[FailedTask]:
         """Return the first 1,000 dead tasks of a batch, if this is its final task. It asks the broker for each one."""
         return self._read_failed()
 
-    async def failed_tasks_async(self) -> List[FailedTask]:
+    async def failed_tasks_async(self) -> list[FailedTask]:
         """Return the dead tasks without blocking the event loop."""
         return await in_thread(self._read_failed)
 
@@ -110,8 +111,8 @@ class RunningTask:
         """
         return Cursor(self._journal, name, start, returns)
 
-    def batch(self, name: str, calls: Union[Calls, Callable[[], Calls]], *, queue: Optional[str] = None,
-              priority: Optional[int] = None, clean_up: bool = False) -> Counts:
+    def batch(self, name: str, calls: Calls | Callable[[], Calls], *, queue: str | None = None,
+              priority: int | None = None, clean_up: bool = False) -> Counts:
         """Run tasks as a batch, sleep until all of them have ended, and return their counts.
 
         If calls is a function, it runs only when the batch is added. The options are those of App.batch, and the
@@ -119,14 +120,14 @@ class RunningTask:
         """
         return BatchStep(self._journal, name, queue, priority, clean_up).run(calls)
 
-    async def batch_async(self, name: str, calls: Union[Calls, Callable[[], Union[Calls, Awaitable[Calls]]]], *,
-                          queue: Optional[str] = None, priority: Optional[int] = None,
+    async def batch_async(self, name: str, calls: Calls | Callable[[], Calls | Awaitable[Calls]], *,
+                          queue: str | None = None, priority: int | None = None,
                           clean_up: bool = False) -> Counts:
         """Run a batch in a coroutine. A function is called on the event loop, and may return an awaitable."""
         return await BatchStep(self._journal, name, queue, priority, clean_up).run_async(calls)
 
 
-running: "ContextVar[Optional[RunningTask]]" = ContextVar("disqo_running_task", default=None)
+running: ContextVar[RunningTask | None] = ContextVar("disqo_running_task", default=None)
 
 
 def current_task() -> RunningTask:

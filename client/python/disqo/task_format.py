@@ -1,8 +1,9 @@
 """The body of a task's job, which is the same in all languages. See docs/reference/tasks.md."""
 
 import json
+from collections.abc import Sequence
 from dataclasses import dataclass
-from typing import Any, Dict, NamedTuple, NoReturn, Optional, Sequence
+from typing import Any, NamedTuple, NoReturn
 
 from ._tasks.codec import Mismatch
 from ._tasks.values import codec_for
@@ -25,12 +26,12 @@ class FailedTask:
     """A dead task of a batch. If the broker no longer has it, all fields but id are None."""
 
     id: str
-    number: Optional[int] = None
+    number: int | None = None
     """Its position in the batch, from 0."""
-    task: Optional[str] = None
-    args: Optional[Dict[str, Any]] = None
+    task: str | None = None
+    args: dict[str, Any] | None = None
     """The arguments by name, in JSON's types."""
-    reason: Optional[str] = None
+    reason: str | None = None
 
 
 @dataclass(frozen=True)
@@ -39,9 +40,9 @@ class Message:
 
     task: str
     """The task's name."""
-    args: Dict[str, Any]
+    args: dict[str, Any]
     """The arguments by name, as the function gets them. Adding or replacing one has no effect."""
-    headers: Dict[str, str]
+    headers: dict[str, str]
     """Travel with the task. Middleware may change them before its yield."""
 
 
@@ -49,9 +50,9 @@ class Body(NamedTuple):
     """A task's body, with the arguments still in JSON's types."""
 
     task: str
-    args: Dict[str, Any]
-    headers: Dict[str, str]
-    counts: Optional[Counts]
+    args: dict[str, Any]
+    headers: dict[str, str]
+    counts: Counts | None
     failed: Sequence[str] = ()
 
 
@@ -74,7 +75,7 @@ def from_json(data: bytes) -> Any:
     return _DECODER.decode(data.decode().lstrip("\ufeff"))
 
 
-def write_body(task: str, args: Dict[str, Any], headers: Dict[str, str]) -> bytes:
+def write_body(task: str, args: dict[str, Any], headers: dict[str, str]) -> bytes:
     """Return a body. The name comes first, because the dashboard reads only the start."""
     if not headers:
         return to_json({"task": task, "args": args})

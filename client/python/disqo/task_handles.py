@@ -1,13 +1,14 @@
 """What a program can do with a task or a batch that it has enqueued."""
 
-from typing import Any, Generator, Generic, Optional, TypeVar
+from collections.abc import Generator
+from typing import Any, Generic, TypeVar
 
 from ._connections.durations import Duration, seconds_of
 from ._connections.node import ANSWER_TIME
+from ._tasks.codec import Mismatch
 from ._tasks.function import Function
 from ._tasks.offload import in_thread
 from ._tasks.store import Store, TaskState, repaired_id
-from ._tasks.codec import Mismatch
 from ._worker.handlers import Receipt
 from .errors import DisqoError, InvalidValue, TaskDead, TaskGone
 from .results import Outcome
@@ -16,7 +17,7 @@ from .task_format import COUNTS, Counts, from_json
 R = TypeVar("R", covariant=True)
 
 
-def _result_in(outcome: Outcome, job: str, name: str) -> Optional[bytes]:
+def _result_in(outcome: Outcome, job: str, name: str) -> bytes | None:
     """Return the result of a job that is done."""
     if outcome.status == "dead":
         raise TaskDead(f"{name} ({job}) is dead: {outcome.reason}")
@@ -28,7 +29,7 @@ def _result_in(outcome: Outcome, job: str, name: str) -> Optional[bytes]:
 class Handle(Generic[R], Receipt):
     """An enqueued task. Store its id, and Task.handle returns it in any process. Awaiting it gives its result."""
 
-    def __init__(self, store: Store, function: Function, id: str, unkept_in: Optional[str] = None) -> None:
+    def __init__(self, store: Store, function: Function, id: str, unkept_in: str | None = None) -> None:
         self.id = repaired_id(id)
         self._store = store
         self._function = function
@@ -37,7 +38,7 @@ class Handle(Generic[R], Receipt):
     def __repr__(self) -> str:
         return f"<disqo.Handle {self._function.name} {self.id}>"
 
-    def result(self, timeout: Optional[Duration] = None) -> R:
+    def result(self, timeout: Duration | None = None) -> R:
         """Wait until the task has ended, and return what it has returned.
 
         The error is TaskDead or TaskGone if it has not succeeded, and WaitTimeout after the timeout.
@@ -71,7 +72,7 @@ class Handle(Generic[R], Receipt):
         """Return the state without blocking the event loop."""
         return await in_thread(self.state)
 
-    def progress(self) -> Optional[str]:
+    def progress(self) -> str | None:
         """Return what the running task has last reported, or None."""
         return self._store.progress(self.id)
 
@@ -90,7 +91,7 @@ class BatchHandle(Receipt):
     def __repr__(self) -> str:
         return f"<disqo.BatchHandle {self.id}>"
 
-    def result(self, timeout: Optional[Duration] = None) -> Counts:
+    def result(self, timeout: Duration | None = None) -> Counts:
         """Wait until all tasks have ended and the final task is enqueued. The errors are those of Handle.result."""
         return self._read(self._store.wait(self.id, seconds_of(timeout)))
 

@@ -9,9 +9,10 @@ Tasks go through the real encoding and middleware. Delays, keys, states, results
 Retries, time limits, priorities, groups, TTLs, queue settings, rights, size limits and the runs of schedules are not.
 """
 
+from collections.abc import Iterator
 from contextlib import contextmanager
 from dataclasses import dataclass
-from typing import Any, Dict, Iterator, List, Optional, Union
+from typing import Any
 
 from ._connections.durations import Duration
 from ._tasks.memory_store import MemoryStore
@@ -29,14 +30,14 @@ __all__ = ["Capture", "CapturedJob", "capture"]
 class CapturedJob:
     """One job of a task. The options are as they were given, and the arguments as a worker reads them."""
 
-    args: Dict[str, Any]
+    args: dict[str, Any]
     queue: str
     delay: int
     """In seconds, also if the task was given a time with at."""
-    unique: Optional[str]
-    group: Optional[str]
-    priority: Optional[int]
-    headers: Dict[str, str]
+    unique: str | None
+    group: str | None
+    priority: int | None
+    headers: dict[str, str]
 
 
 class Capture:
@@ -45,14 +46,14 @@ class Capture:
     def __init__(self, store: MemoryStore) -> None:
         self._store = store
 
-    def enqueued(self, task: "Task[Any, Any]") -> List[Dict[str, Any]]:
+    def enqueued(self, task: Task[Any, Any]) -> list[dict[str, Any]]:
         """Return the arguments of each job of a task, the oldest first, as a worker reads them.
 
         Jobs that have run are included, and so are those of enqueue_in. Those that were cancelled or replaced are not.
         """
         return [job.args for job in self.jobs(task)]
 
-    def jobs(self, task: "Task[Any, Any]") -> List[CapturedJob]:
+    def jobs(self, task: Task[Any, Any]) -> list[CapturedJob]:
         """Return the same jobs as enqueued, with their options."""
         if not isinstance(task, Task):
             raise InvalidType(f"capture lists only the tasks of app.task and app.declare, not {task!r}")
@@ -64,7 +65,7 @@ class Capture:
                             entry.options.get("priority"), body.headers)
                 for entry, body in read if body.task == task._function.name]
 
-    def run(self, within: Optional[Duration] = None) -> None:
+    def run(self, within: Duration | None = None) -> None:
         """Run all tasks in the order in which they are due, without waiting, and also the tasks that they enqueue.
 
         If a task raises an error, it is dead, and run raises that error. Call run again to go on.
@@ -77,7 +78,7 @@ class Capture:
         else:
             self._store.run_for(check_duration("within", within))
 
-    def retry(self, task: "Union[Handle[Any], str]") -> bool:
+    def retry(self, task: Handle[Any] | str) -> bool:
         """Queue a dead task again by its handle or id, as the dashboard does, and return whether it was dead."""
         return self._store.retry(task if isinstance(task, str) else task.id)
 

@@ -5,8 +5,9 @@ import math
 import os
 import threading
 import time
+from collections.abc import Callable, Sequence
 from concurrent.futures import CancelledError
-from typing import Any, Callable, List, Optional, Sequence, TypeVar, Union
+from typing import Any, TypeVar
 
 from ._connections.durations import Duration, seconds_of
 from ._connections.pauses import pauses
@@ -46,7 +47,7 @@ def _isolates(handlers: int, runner: Runner) -> bool:
     return handlers > 1 and not runner.awaited_jobs
 
 
-def _ending_of(job: Job) -> Optional[Ending]:
+def _ending_of(job: Job) -> Ending | None:
     """Let a task save no more steps, and return how they have ended its delivery, if they have."""
     if job._journal is None:
         return None
@@ -83,12 +84,12 @@ class Worker:
 
     @own_errors()
     def __init__(
-        self, client: Client, queues: Union[str, Sequence[str]], handle: Callable[[Job], object],
+        self, client: Client, queues: str | Sequence[str], handle: Callable[[Job], object],
         *, handlers: int = 1, stop_time: Duration = 30,
-        done: Optional[Callable[[Job, float, Optional[BaseException]], object]] = None,
+        done: Callable[[Job, float, BaseException | None], object] | None = None,
         held: bool = False, round_robin: bool = False,
-        time_limit: Optional[Duration] = None, log_outcomes: bool = False,
-        on_dead: Optional[Callable[[Job, BaseException], object]] = None,
+        time_limit: Duration | None = None, log_outcomes: bool = False,
+        on_dead: Callable[[Job, BaseException], object] | None = None,
     ) -> None:
         time_limit = seconds_of(time_limit)
         if not callable(handle):
@@ -108,8 +109,8 @@ class Worker:
         self._round_robin = round_robin
         self._time_limit = time_limit
         self._hook_is_quick = done is None
-        self._on_start: Optional[Callable[[Entry], None]] = None  # is called just before each handler
-        self._on_end: Optional[Work] = None  # is called after it, before the next job is fetched
+        self._on_start: Callable[[Entry], None] | None = None  # is called just before each handler
+        self._on_end: Work | None = None  # is called after it, before the next job is fetched
         self._shift = Shift(seconds_of(stop_time))
         self._runner = self._runner_class(handlers)
         self._isolates = functools.partial(_isolates, handlers, self._runner)
@@ -196,19 +197,19 @@ class Worker:
             entries = self._admit(rows, earlier, reserved=True)
         self._start_all(entries)
 
-    def _plan_fetch(self, count: int) -> Optional[Fetch]:
+    def _plan_fetch(self, count: int) -> Fetch | None:
         """Return the fetch that goes with the reports of so many handlers, or None."""
         if not self._roster.begin_fetch():
             return None
         earlier = self._roster.entries.copy()
 
-        def receive(rows: List[Any]) -> Work:
+        def receive(rows: list[Any]) -> Work:
             entries = self._or_fail(lambda: self._admit(rows, earlier, reserved=False))
             return lambda: self._or_fail(lambda: self._start_all(entries or {}))
 
         return Fetch(self._queues, count, self._round_robin, self._held, receive)
 
-    def _or_fail(self, step: Callable[[], T]) -> Optional[T]:
+    def _or_fail(self, step: Callable[[], T]) -> T | None:
         """Run a step of a fetch in a thread that sends reports. An error ends run(), as it does in that of run()."""
         try:
             return step()
@@ -230,7 +231,7 @@ class Worker:
     def _runs_alone(self, job: Job) -> bool:
         return self._isolates() and not self._roster.is_running(job) and is_suspect(self._client, job)
 
-    def _new_jobs(self, rows: Any, earlier: Entries) -> List[Job]:
+    def _new_jobs(self, rows: Any, earlier: Entries) -> list[Job]:
         jobs = jobs_of(rows)
         if jobs and self._round_robin:
             queues = self._queues
@@ -291,7 +292,7 @@ class Worker:
                 clear_frames(error)
                 del error  # its traceback leads back to this frame
 
-    def _end(self, job: Job, entry: Entry, timer: Optional[threading.Timer], error: Optional[BaseException]) -> None:
+    def _end(self, job: Job, entry: Entry, timer: threading.Timer | None, error: BaseException | None) -> None:
         """Report a job whose handler has ended, and call the hooks."""
         end = time.monotonic()
         seconds = end - entry.started
@@ -328,8 +329,7 @@ class Worker:
         finally:
             self._roster.remove(job)
 
-    def _report(self, job: Job, entry: Entry, error: Optional[BaseException], seconds: float,
-                interrupted: bool) -> None:
+    def _report(self, job: Job, entry: Entry, error: BaseException | None, seconds: float, interrupted: bool) -> None:
         """Tell the broker how a job has ended, and wait until it has heard that."""
         ending = _ending_of(job) if isinstance(error, Suspended) else None
         if ending:
@@ -358,11 +358,11 @@ class Worker:
         refill = Refill(self._plan_fetch, entry.busy_until, on_refusal) if refills else None
         self._acks.send(Success(job.delivery, then, result_option(job.delivery, job._result), refill))
 
-    def _time_limit_of(self, job: Job) -> Optional[float]:
+    def _time_limit_of(self, job: Job) -> float | None:
         """Return for how many seconds a job may run. It raises no error."""
         return self._time_limit
 
-    def _start_timer(self, job: Job, entry: Entry) -> Optional[threading.Timer]:
+    def _start_timer(self, job: Job, entry: Entry) -> threading.Timer | None:
         limit = self._time_limit_of(job)
         if limit is None:
             return None
@@ -413,7 +413,7 @@ class Worker:
         if failure is not None:
             log.error("%s has raised %s", name, describe(failure), exc_info=failure)
 
-    def _call_done(self, job: Job, entry: Entry, seconds: float, error: Optional[BaseException],
+    def _call_done(self, job: Job, entry: Entry, seconds: float, error: BaseException | None,
                    interrupted: bool) -> None:
         if self._done is None:
             return

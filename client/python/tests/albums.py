@@ -1,7 +1,7 @@
 """An application for the tests of batches."""
 
 import json
-from typing import Any, Dict, List
+from typing import Any
 
 from apps import app_at, serving
 from broker import Broker, until
@@ -15,9 +15,9 @@ class Album:
     def __init__(self, broker: Broker, **options: Any) -> None:
         self.broker = broker
         self.app = app_at(broker, **options)
-        self.resized: List[int] = []
-        self.notified: List[Any] = []
-        self.failed: List[disqo.FailedTask] = []
+        self.resized: list[int] = []
+        self.notified: list[Any] = []
+        self.failed: list[disqo.FailedTask] = []
 
         @self.app.task(queue="images")
         def resize(image: int) -> None:
@@ -36,10 +36,10 @@ class Album:
     def batch(self, images: Any, **options: Any) -> disqo.BatchHandle:
         return self.app.batch([self.resize.call(i) for i in images], then=self.notify.call(), **options)
 
-    def state(self, batch: disqo.BatchHandle) -> Dict[str, Any]:
+    def state(self, batch: disqo.BatchHandle) -> dict[str, Any]:
         return json.loads(self.broker.show(batch.id)[b"body"])["args"]
 
-    def start(self, batch: disqo.BatchHandle) -> List[str]:
+    def start(self, batch: disqo.BatchHandle) -> list[str]:
         """Let a worker add a batch's tasks, and return their ids."""
         with serving(self.app, "final"):
             return until(lambda: self.state(batch)["waiting"], "the tasks are added")

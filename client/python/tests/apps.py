@@ -1,8 +1,9 @@
 """Helpers for the tests of tasks."""
 
 import threading
+from collections.abc import Iterator
 from contextlib import contextmanager
-from typing import Any, Iterator
+from typing import Any
 
 from broker import Broker
 

@@ -5,7 +5,6 @@ import select
 import socket
 import threading
 from contextlib import suppress
-from typing import List, Set
 
 from broker import Broker
 
@@ -20,8 +19,8 @@ class Balancer:
         self._turns = itertools.cycle(nodes)
         self._server = socket.create_server(("127.0.0.1", 0))
         self.address = f"127.0.0.1:{self._server.getsockname()[1]}"
-        self.sent: List[bytearray] = []  # by the client of each connection
-        self._dropped: Set[int] = set()
+        self.sent: list[bytearray] = []  # by the client of each connection
+        self._dropped: set[int] = set()
         self._closed = False
         self._threads = [threading.Thread(target=self._accept)]
 

@@ -7,9 +7,10 @@ import socket
 import subprocess
 import time
 import uuid
+from collections.abc import Callable, Iterator
 from contextlib import contextmanager
 from pathlib import Path
-from typing import Any, Callable, Iterator, List, Optional
+from typing import Any
 
 import redis
 
@@ -67,7 +68,7 @@ def first_command(connection: socket.socket) -> bytes:
 class Broker:
     """One node. It keeps its port and its directory when it starts again."""
 
-    def __init__(self, directory: Path, cluster: Optional[str] = None, *options: str) -> None:
+    def __init__(self, directory: Path, cluster: str | None = None, *options: str) -> None:
         self.port = free_port()
         self.address = f"127.0.0.1:{self.port}"
         self._directory = directory
@@ -75,7 +76,7 @@ class Broker:
         self._command = [
             PROGRAM, "--port", str(self.port), "--bind", "127.0.0.1", "--dir", str(directory),
             "--cluster-name", cluster or uuid.uuid4().hex, "--procs", "4", *options]
-        self._process: Optional[subprocess.Popen[bytes]] = None
+        self._process: subprocess.Popen[bytes] | None = None
 
     def start(self) -> "Broker":
         with open(self._directory / "log", "ab") as log:
@@ -102,7 +103,7 @@ class Broker:
 
     def show(self, job: str) -> Any:
         """Return all fields of a job."""
-        fields: List[Any] = self.run("SHOW", job, "FULL")
+        fields: list[Any] = self.run("SHOW", job, "FULL")
         return dict(zip(fields[::2], fields[1::2])) if fields else None
 
     def stop(self) -> None:

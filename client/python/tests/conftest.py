@@ -1,11 +1,10 @@
 """Fixtures with real brokers."""
 
 import uuid
+from collections.abc import Iterator
 from pathlib import Path
-from typing import Iterator, List
 
 import pytest
-
 from broker import Broker, join
 from wire import Wire
 
@@ -23,7 +22,7 @@ def broker(tmp_path: Path) -> Iterator[Broker]:
 
 
 @pytest.fixture
-def cluster(tmp_path: Path) -> Iterator[List[Broker]]:
+def cluster(tmp_path: Path) -> Iterator[list[Broker]]:
     """Three connected nodes."""
     name = uuid.uuid4().hex
     nodes = [Broker(tmp_path / str(i), name) for i in range(3)]

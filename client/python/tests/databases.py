@@ -8,13 +8,13 @@ import signal
 import subprocess
 import sys
 import tempfile
+from collections.abc import Iterator
 from contextlib import closing
 from pathlib import Path
-from typing import Any, Dict, Iterator, List, Tuple
+from typing import Any
 
 import psycopg2
 import pytest
-
 from broker import free_port, until
 
 import disqo
@@ -29,7 +29,7 @@ class Database:
         self.port = port
         self.name = name
 
-    def __call__(self, statement: str) -> List[Tuple[Any, ...]]:
+    def __call__(self, statement: str) -> list[tuple[Any, ...]]:
         """Run a statement in a connection of its own, and return its rows."""
         with closing(psycopg2.connect(self.url())) as connection:
             connection.autocommit = True
@@ -40,11 +40,11 @@ class Database:
     def url(self, driver: str = "") -> str:
         return f"postgresql{driver}://root@127.0.0.1:{self.port}/{self.name}"
 
-    def for_django(self, **more: Any) -> Dict[str, Any]:
+    def for_django(self, **more: Any) -> dict[str, Any]:
         return {"ENGINE": "django.db.backends.postgresql", "HOST": "127.0.0.1", "PORT": self.port, "USER": "root",
                 "NAME": self.name, **more}
 
-    def sessions(self, column: str = "pid") -> List[Any]:
+    def sessions(self, column: str = "pid") -> list[Any]:
         """Return a column of pg_stat_activity for each other client of this database."""
         return [row[0] for row in self(f"SELECT {column} FROM pg_stat_activity WHERE datname = current_database() "
                                        "AND backend_type = 'client backend' AND pid <> pg_backend_pid()")]

@@ -4,9 +4,10 @@ import json
 import os
 import subprocess
 import sys
+from collections.abc import Iterator
 from contextlib import contextmanager
 from pathlib import Path
-from typing import Any, Dict, Iterator
+from typing import Any
 
 from broker import Broker
 from workers import Command
@@ -26,7 +27,7 @@ class Site:
         self._broker = broker
         self._directory = directory
 
-    def _environment(self) -> Dict[str, str]:
+    def _environment(self) -> dict[str, str]:
         """The stand-in comes after PYTHONPATH, which may have the real backport."""
         given = [os.path.abspath(path) for path in os.environ.get("PYTHONPATH", "").split(os.pathsep) if path]
         paths = [Path(disqo.__file__).parents[1], self._directory, SITE, SITE.parent, *given, SITE / "stand_in"]

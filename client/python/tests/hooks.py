@@ -4,7 +4,7 @@ import json
 import os
 import signal
 from pathlib import Path
-from typing import Any, List
+from typing import Any
 
 from celery import Celery, Task
 from celery.exceptions import MaxRetriesExceededError, Reject
@@ -21,7 +21,7 @@ def note(task_id: str, text: str) -> None:
         file.write(text + "\n")
 
 
-def notes(task_id: str) -> List[str]:
+def notes(task_id: str) -> list[str]:
     file = FOLDER / f"notes of {task_id}"
     return file.read_text(encoding="utf-8").splitlines() if file.exists() else []
 

@@ -4,7 +4,6 @@ import os
 import signal
 import threading
 from pathlib import Path
-from typing import List
 
 from celery import Celery, Task
 from celery.exceptions import Ignore, Reject
@@ -22,7 +21,7 @@ class Unpicklable(Exception):
         self.lock = threading.Lock()
 
 
-def runs(name: str) -> List[str]:
+def runs(name: str) -> list[str]:
     """Return what the tasks with a name have received."""
     file = FOLDER / f"runs of {name}"
     return file.read_text(encoding="utf-8").splitlines() if file.exists() else []

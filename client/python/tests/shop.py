@@ -1,7 +1,7 @@
 """An application of Celery that was written for Redis. A test changes only BROKER."""
 
 import os
-from typing import Any, Dict
+from typing import Any
 
 from celery import Celery, chain, group
 from kombu import Queue
@@ -47,7 +47,7 @@ def stock(self: Any, item: str) -> int:
     return int(self.request.retries)
 
 
-def sell() -> Dict[str, Any]:
+def sell() -> dict[str, Any]:
     """Run tasks, and return what they return."""
     queues = app.control.inspect(["w@test"], timeout=90).active_queues()["w@test"]
     return {

@@ -1,7 +1,7 @@
 """Helpers for the tests of steps."""
 
 import json
-from typing import Any, Dict
+from typing import Any
 
 from broker import Broker, until
 
@@ -11,11 +11,11 @@ def add(broker: Broker, body: str, *options: Any) -> str:
     return broker.run("ADDJOB", "default", body, 0, "KEEP", 600, *options).decode()
 
 
-def steps_of(broker: Broker, job: str) -> Dict[str, Any]:
+def steps_of(broker: Broker, job: str) -> dict[str, Any]:
     return json.loads(broker.show(job)[b"body"]).get("steps", {})
 
 
-def when(broker: Broker, job: str, state: str) -> Dict[bytes, Any]:
+def when(broker: Broker, job: str, state: str) -> dict[bytes, Any]:
     """Wait until a job is in a state, and return its fields."""
     def shown() -> Any:
         words = broker.run("SHOW", job, "FULL", "CLUSTER")

@@ -2,7 +2,6 @@
 
 import os
 from pathlib import Path
-from typing import List
 
 from broker import until
 from celery import Celery, Task
@@ -12,7 +11,7 @@ FOLDER = Path(os.environ["FOLDER"])
 app = Celery("steps", broker=os.environ["BROKER"], backend=f"file://{FOLDER}")
 
 
-def notes() -> List[str]:
+def notes() -> list[str]:
     """Return the names of the tasks that have started."""
     return (FOLDER / "notes").read_text(encoding="utf-8").split()
 

@@ -1,7 +1,6 @@
 """Acknowledgements travel together."""
 
 import threading
-from typing import List
 
 import pytest
 from broker import Broker, until
@@ -14,9 +13,9 @@ from disqo._worker.threads import Threads, Work
 
 
 @pytest.mark.parametrize("malformed", [[], ["no id"]])
-def test_acks_share_a_command_and_a_refusal_fails_no_other(broker: Broker, wire: Wire, malformed: List[str]) -> None:
+def test_acks_share_a_command_and_a_refusal_fails_no_other(broker: Broker, wire: Wire, malformed: list[str]) -> None:
     go = threading.Event()
-    ended: List[None] = []
+    ended: list[None] = []
 
     class LateThreads(Threads):
         def run(self, work: Work) -> None:

@@ -1,7 +1,6 @@
 """An add takes one round trip, and waits for no other caller."""
 
 import threading
-from typing import List
 
 import celery
 import pytest
@@ -43,7 +42,7 @@ def test_add_delayed_add_and_task(broker: Broker, wire: Wire, monkeypatch: pytes
         assert wire.take() == [["ADDJOB"]] * 3
 
 
-def test_a_rare_add_takes_its_questions_along(cluster: List[Broker], wire: Wire, seldom: None) -> None:
+def test_a_rare_add_takes_its_questions_along(cluster: list[Broker], wire: Wire, seldom: None) -> None:
     with disqo.Client(cluster[0].address) as client:
         client.add("q", "x", delay=60)
         wire.take()
@@ -77,7 +76,7 @@ def test_a_new_ttl_is_noticed(broker: Broker, seldom: None, monkeypatch: pytest.
         assert ttl() == pytest.approx(5000, abs=100)
 
 
-def test_a_quiet_frozen_node_fails_no_add(cluster: List[Broker], seldom: None, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_a_quiet_frozen_node_fails_no_add(cluster: list[Broker], seldom: None, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr("disqo._connections.node._QUIET_TIME", 0)
     leader = cluster[0].run("INFO", "cluster")["cluster_leader"]
     follower = next(node for node in cluster if node.run("CLUSTER", "MYID").decode() != str(leader))

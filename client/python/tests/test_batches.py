@@ -1,8 +1,9 @@
 """Batches with real brokers."""
 
 import asyncio
+from collections.abc import Iterator
 from datetime import datetime, timedelta, timezone
-from typing import Any, Iterator, List
+from typing import Any
 
 import pytest
 from albums import Album
@@ -82,7 +83,7 @@ def test_final_task_gets_a_limited_list_of_dead_tasks(album: Album, monkeypatch:
 
 
 def test_priority(album: Album) -> None:
-    def priorities(batch: disqo.BatchHandle) -> List[Any]:
+    def priorities(batch: disqo.BatchHandle) -> list[Any]:
         state = album.state(batch)
         own = album.broker.show(batch.id)[b"priority"]
         return [own, *(part["options"].get("priority") for part in (*state["parts"], state["then"]))]
@@ -108,8 +109,8 @@ def test_urgent_batch_overtakes_a_backlog(album: Album) -> None:
 
 
 def test_empty_batch_and_middleware(album: Album) -> None:
-    enqueued: List[str] = []
-    ran: List[Any] = []
+    enqueued: list[str] = []
+    ran: list[Any] = []
 
     @album.app.on_enqueue
     def inject(message: disqo.Message) -> Iterator[None]:
@@ -233,7 +234,7 @@ def test_kept_tasks_of_many_batches_leave_few_keys(album: Album, monkeypatch: py
         until(lambda: memory_of_a_batch() < 1000, "the tasks reserve no keys")
 
 
-def test_finished_tasks_are_deleted_at_all_nodes(cluster: List[Broker]) -> None:
+def test_finished_tasks_are_deleted_at_all_nodes(cluster: list[Broker]) -> None:
     album = Album(cluster[0])
     with serving(album.app):
         assert album.batch(range(20), clean_up=True).result(60) == Counts(20, 20, 0, 0)
@@ -291,7 +292,7 @@ def test_refusals(album: Album) -> None:
             album.app.batch(calls, then=album.notify.call())
 
 
-def test_batch_survives_the_loss_of_a_node(cluster: List[Broker]) -> None:
+def test_batch_survives_the_loss_of_a_node(cluster: list[Broker]) -> None:
     album = Album(cluster[0])
     with serving(album.app, handlers=10):
         batch = album.batch(range(1200))

@@ -1,7 +1,7 @@
 """A busy worker sends its report and its next fetch in one write, and keeps its promises."""
 
 import threading
-from typing import Any, List, Optional
+from typing import Any
 
 import pytest
 from broker import Broker, until
@@ -23,13 +23,13 @@ def patient(monkeypatch: pytest.MonkeyPatch) -> None:
         monkeypatch.setattr(f"disqo.{name}", 600)
 
 
-def reports(wire: Wire) -> List[List[str]]:
+def reports(wire: Wire) -> list[list[str]]:
     return [names(write) for write in wire.having("ACKJOB")]
 
 
-def drain(broker: Broker, client: disqo.Client, queues: Any = "q", **options: Any) -> List[bytes]:
+def drain(broker: Broker, client: disqo.Client, queues: Any = "q", **options: Any) -> list[bytes]:
     """Run all jobs, and return their bodies."""
-    ran: List[bytes] = []
+    ran: list[bytes] = []
     with working(client, queues, lambda job: ran.append(job.body), **options):
         until(lambda: broker.jobs() == 0, "all jobs are done")
     return ran
@@ -37,7 +37,7 @@ def drain(broker: Broker, client: disqo.Client, queues: Any = "q", **options: An
 
 @pytest.mark.parametrize("held", [False, True])
 @pytest.mark.parametrize("result", [None, "yes"])
-def test_a_job_takes_one_round_trip(broker: Broker, wire: Wire, held: bool, result: Optional[str]) -> None:
+def test_a_job_takes_one_round_trip(broker: Broker, wire: Wire, held: bool, result: str | None) -> None:
     with disqo.Client(broker.address) as client:
         jobs = client.add_many("q", "abcde", keep=600)
         wire.take()
@@ -86,9 +86,9 @@ def test_handlers_that_end_together_keep_the_order_of_preference(broker: Broker,
 
 @pytest.mark.parametrize("quick_time, expected", [(600, [["ACKJOB"], BOTH, BOTH]), (-1, [["ACKJOB"]] * 3)])
 def test_hook_runs_between_the_report_and_the_next_job(
-        broker: Broker, wire: Wire, monkeypatch: pytest.MonkeyPatch, quick_time: int, expected: List[Any]) -> None:
+        broker: Broker, wire: Wire, monkeypatch: pytest.MonkeyPatch, quick_time: int, expected: list[Any]) -> None:
     monkeypatch.setattr("disqo.worker._QUICK_HOOK_TIME", quick_time)
-    events: List[Any] = []
+    events: list[Any] = []
     with disqo.Client(broker.address) as client:
         client.add_many("q", "abc")
         with working(client, "q", lambda job: events.append(job.body),
@@ -147,7 +147,7 @@ def test_a_late_fetch_starts_no_more_jobs_than_handlers(
             entry.busy_until = 0
             begun.wait(90)
 
-    workers: List[disqo.Worker] = []
+    workers: list[disqo.Worker] = []
     with disqo.Client(broker.address) as client:
         first, *_ = client.add_many("q", "abc", retry=retry, replicate=1)
         wire.before = stall
@@ -159,7 +159,7 @@ def test_a_late_fetch_starts_no_more_jobs_than_handlers(
 
 @pytest.mark.parametrize("held", [False, True])
 def test_a_refused_report_strands_no_job_and_is_repeated_alone(broker: Broker, wire: Wire, held: bool) -> None:
-    ran: List[bytes] = []
+    ran: list[bytes] = []
     with disqo.Client(broker.address) as client:
         first, *_ = client.add_many("q", "abc")
         wire.refuse(lambda command: "TRYAGAIN later" if first in command and len(ran) < 3 else None)
@@ -181,7 +181,7 @@ def test_a_refused_result_strands_no_job(broker: Broker, wire: Wire) -> None:
 def test_a_refused_fetch_repeats_no_report(broker: Broker, wire: Wire) -> None:
     refused = []
 
-    def rule(command: Any) -> Optional[str]:
+    def rule(command: Any) -> str | None:
         if "LOCAL" not in command:
             return None
         refused.append(command)
@@ -194,7 +194,7 @@ def test_a_refused_fetch_repeats_no_report(broker: Broker, wire: Wire) -> None:
     assert (len(reports(wire)), len(refused)) == (3, 3)
 
 
-def test_a_busy_worker_leaves_a_leaving_node(cluster: List[Broker]) -> None:
+def test_a_busy_worker_leaves_a_leaving_node(cluster: list[Broker]) -> None:
     leaving, other, _ = cluster
     ran = []
 
@@ -211,7 +211,7 @@ def test_a_busy_worker_leaves_a_leaving_node(cluster: List[Broker]) -> None:
 
 
 def test_a_busy_worker_returns_to_its_address_and_goes_on_with_discovery(
-        cluster: List[Broker], wire: Wire, monkeypatch: pytest.MonkeyPatch) -> None:
+        cluster: list[Broker], wire: Wire, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr("disqo._connections.nodes._LIST_AGAIN", 0)
     own = cluster[0]
     with disqo.Client(own.address) as client:

@@ -1,8 +1,9 @@
 """disqo.testing, which needs no broker."""
 
 import asyncio
+from collections.abc import Iterator
 from datetime import datetime, timedelta, timezone
-from typing import Any, Iterator, List
+from typing import Any
 
 import pytest
 
@@ -14,7 +15,7 @@ from disqo.testing import CapturedJob, capture
 class Notes:
     def __init__(self) -> None:
         self.app = disqo.App(disqo.Client())
-        self.written: List[Any] = []
+        self.written: list[Any] = []
 
         @self.app.task
         async def note(text: str, again: int = 0) -> str:
@@ -132,7 +133,7 @@ class Cursor:
 
 def test_jobs_have_their_options_also_in_a_transaction() -> None:
     app = disqo.App(disqo.Client("127.0.0.1:1"))
-    charged: List[int] = []
+    charged: list[int] = []
 
     @app.on_enqueue
     def sign(message: disqo.Message) -> Iterator[None]:

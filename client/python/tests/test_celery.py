@@ -7,10 +7,11 @@ import socket
 import subprocess
 import sys
 import threading
+from collections.abc import Callable, Iterator
 from contextlib import ExitStack, closing, contextmanager
 from datetime import datetime, timedelta, timezone
 from pathlib import Path
-from typing import Any, Callable, Iterator, List
+from typing import Any
 
 import pytest
 from broker import Broker, first_command, free_port, until, with_short_lease
@@ -29,7 +30,7 @@ class App:
         self._directory = directory
         self._workers = workers
 
-    def notes(self) -> List[str]:
+    def notes(self) -> list[str]:
         """Return the lines that tasks have written."""
         return Path(os.environ["NOTES"]).read_text(encoding="utf-8").splitlines()
 
@@ -37,7 +38,7 @@ class App:
         """Return how many tasks are not acknowledged."""
         return len(self._broker.run("JSCAN", 0, "BUSYLOOP", "QUEUE", "celery")[1])
 
-    def work(self, name: str = "w", concurrency: int = 1) -> "subprocess.Popen[bytes]":
+    def work(self, name: str = "w", concurrency: int = 1) -> subprocess.Popen[bytes]:
         """Start a worker, and wait until it is ready."""
         log = self._directory / f"{name}.log"
         return self._workers.enter_context(_worker("tasks", log, name, concurrency))
@@ -50,7 +51,7 @@ def _load(module: str) -> Any:
 
 @contextmanager
 def _worker(
-        module: str, log: Path, name: str, concurrency: int, *options: str) -> "Iterator[subprocess.Popen[bytes]]":
+        module: str, log: Path, name: str, concurrency: int, *options: str) -> Iterator[subprocess.Popen[bytes]]:
     with open(log, "wb") as out:
         process = subprocess.Popen(
             [sys.executable, "-m", "celery", "-A", module, "worker", "-l", "INFO",
@@ -94,7 +95,7 @@ def test_events(app: App) -> None:
     app.work()
     celery = app.tasks.app
     assert celery.control.enable_events(reply=True)
-    succeeded: List[Any] = []
+    succeeded: list[Any] = []
     with celery.connection() as connection:
         receiver = celery.events.Receiver(connection, handlers={"task-succeeded": succeeded.append})
         with closing(receiver.itercapture(timeout=90)) as events:
@@ -254,7 +255,7 @@ def test_worker_stops_while_no_node_answers(app: App, broker: Broker) -> None:
 
 
 def test_another_node_takes_over(
-        cluster: List[Broker], tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+        cluster: list[Broker], tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     """The application names one node, and that one stops."""
     (tmp_path / "notes").touch()
     monkeypatch.setenv("NOTES", str(tmp_path / "notes"))
@@ -275,7 +276,7 @@ def _lose_replies(
 
     Close their connections instead, and call before() first.
     """
-    added: List[socket.socket] = []
+    added: list[socket.socket] = []
 
     def copy(source: socket.socket, target: socket.socket) -> None:
         try:

@@ -1,7 +1,8 @@
 """Keys, progress and cancellation with real workers of Celery."""
 
+from collections.abc import Callable
 from pathlib import Path
-from typing import Any, Callable
+from typing import Any
 
 import pytest
 from broker import Broker, until

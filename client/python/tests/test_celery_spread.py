@@ -4,7 +4,7 @@ import uuid
 from contextlib import ExitStack
 from datetime import datetime, timedelta, timezone
 from pathlib import Path
-from typing import Any, List
+from typing import Any
 
 import pytest
 from broker import Broker, until
@@ -15,7 +15,7 @@ from test_kombu import YEAR, Connect, connect, send  # noqa: F401  connect is a 
 from disqo.client import SECONDS_MAX
 
 
-def years(node: Broker, queue: str) -> List[int]:
+def years(node: Broker, queue: str) -> list[int]:
     """Return the TTLs of a queue's jobs."""
     jobs = node.run("JSCAN", 0, "BUSYLOOP", "QUEUE", queue)[1]
     return sorted(round(node.show(job)[b"ttl"] / YEAR) for job in jobs)
@@ -38,7 +38,7 @@ def test_ttl_is_100_years_unless_the_queue_has_one(broker: Broker, connect: Conn
 
 
 def test_messages_of_all_nodes_are_got_counted_and_purged(
-        cluster: List[Broker], connect: Connect, monkeypatch: pytest.MonkeyPatch) -> None:  # noqa: F811
+        cluster: list[Broker], connect: Connect, monkeypatch: pytest.MonkeyPatch) -> None:  # noqa: F811
     monkeypatch.setattr("disqo.celery._MOVE_TIME", 60)
     channel = connect(cluster[0], spread=True).default_channel
     producers = [connect(node, spread=True, discover=False) for node in cluster]
@@ -54,7 +54,7 @@ def test_messages_of_all_nodes_are_got_counted_and_purged(
     until(lambda: not any(node.jobs() for node in cluster), "no job is left")
 
 
-def test_states_of_a_task_keep_their_order(cluster: List[Broker], connect: Connect) -> None:  # noqa: F811
+def test_states_of_a_task_keep_their_order(cluster: list[Broker], connect: Connect) -> None:  # noqa: F811
     states = list(range(20))
     for state in states:
         worker = connect(cluster[1], spread=True, client_name=uuid.uuid4().hex)  # so it has a client of its own
@@ -67,7 +67,7 @@ def test_states_of_a_task_keep_their_order(cluster: List[Broker], connect: Conne
         assert [until(lambda: channel.basic_get(queue, no_ack=True), "a state").payload for _ in states] == states
 
 
-def test_worker_runs_and_retries_tasks(cluster: List[Broker], tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_worker_runs_and_retries_tasks(cluster: list[Broker], tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     (tmp_path / "notes").touch()
     monkeypatch.setenv("NOTES", str(tmp_path / "notes"))
     monkeypatch.setenv("BROKER", f"disqo://{cluster[0].address}")

@@ -33,7 +33,7 @@ print(*(f"{owner.__name__}.{name}" for owner, name in before if before[owner, na
 """
 
 
-def run(program: str) -> "subprocess.CompletedProcess[str]":
+def run(program: str) -> subprocess.CompletedProcess[str]:
     return subprocess.run([sys.executable, "-c", program], capture_output=True, text=True, check=True)
 
 

@@ -5,10 +5,11 @@ import socket
 import subprocess
 import threading
 import time
+from collections.abc import Iterator
 from contextlib import suppress
 from pathlib import Path
 from types import SimpleNamespace
-from typing import Any, Dict, Iterator, List, Tuple
+from typing import Any
 
 import pytest
 import redis
@@ -23,7 +24,7 @@ from disqo._worker.leases import Lease
 
 
 @pytest.fixture
-def misnamed(tmp_path: Path) -> Iterator[Tuple[int, str]]:
+def misnamed(tmp_path: Path) -> Iterator[tuple[int, str]]:
     """The TLS port of a node whose certificate is for another host, and that certificate."""
     key, certificate, port = str(tmp_path / "key"), str(tmp_path / "certificate"), free_port()
     subprocess.run(["openssl", "req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-nodes",
@@ -38,12 +39,12 @@ def misnamed(tmp_path: Path) -> Iterator[Tuple[int, str]]:
         node.stop()
 
 
-def test_tls_checks_the_host_unless_that_is_switched_off(misnamed: Tuple[int, str]) -> None:
+def test_tls_checks_the_host_unless_that_is_switched_off(misnamed: tuple[int, str]) -> None:
     port, certificate = misnamed
     address = f"127.0.0.1:{port}"
     pool = redis.ConnectionPool(connection_class=redis.SSLConnection, host="127.0.0.1", port=port,
                                 ssl_ca_certs=certificate)
-    checking: List[Dict[str, Any]] = [
+    checking: list[dict[str, Any]] = [
         {}, {"ssl_check_hostname": None}, {"ssl_check_hostname": "", "ssl_cert_reqs": ""}, {"connection_pool": pool}]
     for options in checking:
         with pytest.raises(disqo.Unreachable, match="mismatch"):
@@ -63,7 +64,7 @@ def test_dropped_client_closes_its_connections_and_ends_its_threads(broker: Brok
         client = disqo.Client(broker.address, client_name="dropped")
         client.add("later", "x", delay=60)
         client.add("q", "x")
-        worker: List[disqo.Worker] = []
+        worker: list[disqo.Worker] = []
         worker.append(disqo.Worker(client, "q", lambda _: worker.pop().stop()))
         worker[0].run()
         del client
@@ -126,8 +127,8 @@ def test_no_connection_of_a_running_job_is_idle(broker: Broker, monkeypatch: pyt
     assert broker.jobs() == 0
 
 
-def test_show_finds_a_job_at_any_node_and_waits_for_no_frozen_one(cluster: List[Broker]) -> None:
-    def search(job: str) -> List[Any]:
+def test_show_finds_a_job_at_any_node_and_waits_for_no_frozen_one(cluster: list[Broker]) -> None:
+    def search(job: str) -> list[Any]:
         with suppress(disqo.DisqoError):  # a node of a busy machine may be silent for too long
             return [client.show(job)]
         return []
@@ -144,7 +145,7 @@ def test_show_finds_a_job_at_any_node_and_waits_for_no_frozen_one(cluster: List[
 
 
 def test_empty_settings_are_not_set(broker: Broker) -> None:
-    empty: Dict[str, Any] = dict.fromkeys(("password", "username", "socket_timeout", "ssl", "db", "discover"), "")
+    empty: dict[str, Any] = dict.fromkeys(("password", "username", "socket_timeout", "ssl", "db", "discover"), "")
     with disqo.Client("", broker.address, **empty) as client:
         assert client.add("q", "x", unique="", group="") != client.add("q", "x", unique="", group="")
         assert len(client._everywhere([("PING",)])) == 1

@@ -2,8 +2,9 @@
 
 import asyncio
 import threading
+from collections.abc import Callable, Iterator
 from contextvars import ContextVar
-from typing import Any, Callable, Iterator, List, Optional
+from typing import Any
 
 import pytest
 from apps import serving
@@ -23,8 +24,8 @@ class Visits:
     """Handlers that note their thread and the tenant that they find, and then set one."""
 
     def __init__(self) -> None:
-        self.threads: List[threading.Thread] = []
-        self.tenants: List[str] = []
+        self.threads: list[threading.Thread] = []
+        self.tenants: list[str] = []
 
     def plain(self) -> None:
         self.threads.append(threading.current_thread())
@@ -61,7 +62,7 @@ def test_handlers(broker: Broker, kind: str) -> None:
 
 @pytest.mark.parametrize("timeout", [None, 600])
 @pytest.mark.parametrize("kind", KINDS)
-def test_tasks(broker: Broker, app: disqo.App, kind: str, timeout: Optional[int]) -> None:
+def test_tasks(broker: Broker, app: disqo.App, kind: str, timeout: int | None) -> None:
     visits = Visits()
     task = app.task(name="visit", timeout=timeout)(getattr(visits, kind))
     app.on_start(lambda: tenant.set("of the worker"))

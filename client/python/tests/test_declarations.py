@@ -3,7 +3,7 @@
 import json
 import threading
 from datetime import timedelta
-from typing import Any, Dict, List, Optional
+from typing import Any
 
 import pytest
 from apps import app_at, serving
@@ -16,7 +16,7 @@ pytestmark = pytest.mark.usefixtures("quick_stop")
 WEEK = 604_800
 
 
-def version(broker: Broker, name: Optional[str], *schedules: str, **options: Any) -> disqo.App:
+def version(broker: Broker, name: str | None, *schedules: str, **options: Any) -> disqo.App:
     app = disqo.App(disqo.Client(broker.address, **options), name=name)
 
     @app.task(queue="reports")
@@ -27,7 +27,7 @@ def version(broker: Broker, name: Optional[str], *schedules: str, **options: Any
     return app
 
 
-def schedules(broker: Broker) -> Dict[str, Dict[bytes, Any]]:
+def schedules(broker: Broker) -> dict[str, dict[bytes, Any]]:
     return {row[1].decode(): dict(zip(row[::2], row[1::2])) for row in broker.run("SCHEDULES")}
 
 
@@ -80,7 +80,7 @@ def test_a_failure_removes_nothing(broker: Broker) -> None:
 
 
 @pytest.mark.parametrize("catch_up, words", [(None, []), (True, ["CATCHUP"]), (False, ["NOCATCHUP"])])
-def test_catch_up(broker: Broker, wire: Wire, catch_up: Optional[bool], words: List[str]) -> None:
+def test_catch_up(broker: Broker, wire: Wire, catch_up: bool | None, words: list[str]) -> None:
     app = version(broker, "shop")
     task = app.task(name="sync")(lambda: None).using(catch_up=catch_up).using(priority=None)
     task.periodic("declared", "@hourly")
@@ -119,7 +119,7 @@ def test_queue_settings(broker: Broker) -> None:
     ({"rate": 50}, "a number and a time"), ({"rate": (5, 0.5)}, "whole seconds"), ({"active": "2"}, "needs an int"),
     ({"active": False}, "needs an int"), ({"fair": "no"}, "True or False"), ({"onexpire": "keep"}, "dead"),
 ])
-def test_wrong_settings(settings: Dict[str, Any], message: str) -> None:
+def test_wrong_settings(settings: dict[str, Any], message: str) -> None:
     with pytest.raises(disqo.DisqoError, match=message):
         disqo.App(disqo.Client()).queue("mail", **settings)
 
@@ -159,7 +159,7 @@ def test_a_declared_task_is_left_to_its_own_workers(broker: Broker) -> None:
 class Cursor:
     """Notes the last row."""
 
-    def execute(self, query: str, parameters: List[Any]) -> None:
+    def execute(self, query: str, parameters: list[Any]) -> None:
         self.row = dict(zip(query.split("(")[1].split(")")[0].split(", "), parameters))
 
 
@@ -169,7 +169,7 @@ def test_no_default_shortens_keep(broker: Broker, monkeypatch: pytest.MonkeyPatc
     monkeypatch.setattr("disqo._connections.settings._PATIENCE", 60)
     broker.run("QSET", "default", "KEEP", of_queue)
     app = app_at(broker)
-    seen: List[str] = []
+    seen: list[str] = []
     ended = threading.Event()
 
     @app.task

@@ -3,7 +3,7 @@
 import re
 import shlex
 from pathlib import Path
-from typing import Any, List
+from typing import Any
 
 import django
 import pytest
@@ -153,7 +153,7 @@ def test_url_and_options(site: Site, broker: Broker) -> None:
 
 
 @pytest.mark.parametrize("command", [["manage.py", "disqo_apply"], ["-m", "disqo", "disqo.django:app", "--apply"]])
-def test_apply(site: Site, broker: Broker, command: List[str]) -> None:
+def test_apply(site: Site, broker: Broker, command: list[str]) -> None:
     assert 'set DISQO = {"NAME"' in site.run(*command, status=1)
     site.settings["DISQO"] = {"NAME": "site"}
     assert site.run(*command) == "queues set: plain\nschedules set: hourly\nschedules removed: none\n"

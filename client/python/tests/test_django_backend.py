@@ -2,7 +2,7 @@
 
 import re
 from pathlib import Path
-from typing import Any, Dict, List
+from typing import Any
 
 import django
 import pytest
@@ -41,13 +41,13 @@ def test_one_worker_runs_both_kinds_and_a_crashed_task_again(site: Site, broker:
 
 
 @pytest.mark.parametrize("queues, served", [(["mail", "default", "x"], "default, mail, x"), ([], "default, mail")])
-def test_queues_of_the_worker(site: Site, queues: List[str], served: str) -> None:
+def test_queues_of_the_worker(site: Site, queues: list[str], served: str) -> None:
     site.settings["TASKS"] = {"default": {**BACKEND, "QUEUES": queues}}
     with site.start("manage.py", "disqo_worker") as worker:
         worker.says(f"queues: {served}; tasks: shop.tasks.echo, ")
 
 
-def test_a_result_is_there_while_a_holder_is_down(cluster: List[Broker], tmp_path: Path) -> None:
+def test_a_result_is_there_while_a_holder_is_down(cluster: list[Broker], tmp_path: Path) -> None:
     site = site_of(cluster[0], tmp_path)
     job = site.run("-c", PRELUDE + "print(tasks.echo.enqueue(7).id)").strip()
     cluster[2].kill()
@@ -57,7 +57,7 @@ def test_a_result_is_there_while_a_holder_is_down(cluster: List[Broker], tmp_pat
     assert site_of(cluster[1], tmp_path).run("-c", program) == "[[7], {}]\n"
 
 
-def test_an_incomplete_answer_is_not_a_missing_result(cluster: List[Broker], tmp_path: Path) -> None:
+def test_an_incomplete_answer_is_not_a_missing_result(cluster: list[Broker], tmp_path: Path) -> None:
     job = cluster[0].run("ADDJOB", "default", '{"task": "shop.tasks.echo"}', 0, "REPLICATE", 1).decode()
     site = site_of(cluster[1], tmp_path)
     program = PRELUDE + f"print(tasks.echo.get_result({job!r}).status.name)"
@@ -71,14 +71,14 @@ def test_an_incomplete_answer_is_not_a_missing_result(cluster: List[Broker], tmp
     ({"TRIES": 3}, "unknown key 'TRIES'"), ({"MAXTRIES": 0}, "from 1"), ({"MAXTRIES": 101}, "at most 100"),
     ({"KEEP": "1h"}, "number of seconds"),
 ])
-def test_wrong_options(site: Site, options: Dict[str, Any], message: str) -> None:
+def test_wrong_options(site: Site, options: dict[str, Any], message: str) -> None:
     site.settings["TASKS"] = {"default": {**BACKEND, "OPTIONS": options}}
     output = site.run("manage.py", "check", status=1)
     assert "disqo.E002" in output and message in output
 
 
 @pytest.mark.parametrize("flags, message", [([], "disqo.E002"), (["--skip-checks"], "ImproperlyConfigured")])
-def test_wrong_options_stop_the_worker(site: Site, flags: List[str], message: str) -> None:
+def test_wrong_options_stop_the_worker(site: Site, flags: list[str], message: str) -> None:
     site.settings["TASKS"] = {"default": {**BACKEND, "OPTIONS": {"MAXTRIES": 0}}}
     assert message in site.run("manage.py", "disqo_worker", *flags, status=1)
 

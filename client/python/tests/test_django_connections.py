@@ -4,21 +4,21 @@ import asyncio
 import gc
 import json
 import threading
+from collections.abc import Iterator
 from contextlib import contextmanager
 from pathlib import Path
-from typing import Any, Iterator, List
+from typing import Any
 
+import databases
 import django
 import pytest
 from asgiref.sync import sync_to_async
+from broker import Broker, until
+from databases import Database
 from django.conf import settings
 from django.db import connection, transaction
 from django.urls import get_script_prefix, get_urlconf, set_script_prefix, set_urlconf
 from django.utils import timezone, translation
-
-import databases
-from broker import Broker, until
-from databases import Database
 from workers import command
 
 import disqo
@@ -101,7 +101,7 @@ def test_reused_threads_keep_working_connections(app: disqo.App, database: Datab
     monkeypatch.setattr("disqo._worker.threads._IDLE_TIME", 600)
 
     @app.task(maxtries=20, backoff=(1, 1))
-    def look_up() -> List[int]:
+    def look_up() -> list[int]:
         return [len(connection.queries), session()]
 
     with working(app, handlers=1):
@@ -116,10 +116,10 @@ def test_reused_threads_keep_working_connections(app: disqo.App, database: Datab
 def test_a_task_does_not_see_what_another_has_activated(app: disqo.App, database: Database, kind: str) -> None:
     connection.settings_dict["CONN_MAX_AGE"] = 0
 
-    def active() -> List[Any]:
+    def active() -> list[Any]:
         return [translation.get_language(), timezone.get_current_timezone_name(), get_urlconf(), get_script_prefix()]
 
-    def plain() -> List[Any]:
+    def plain() -> list[Any]:
         found = active()
         translation.activate("de")
         timezone.activate("Asia/Tokyo")
@@ -128,13 +128,13 @@ def test_a_task_does_not_see_what_another_has_activated(app: disqo.App, database
         assert active() == ["de", "Asia/Tokyo", "tenant.urls", "/tenant/"]
         return found
 
-    async def awaiting() -> List[Any]:
+    async def awaiting() -> list[Any]:
         return plain()
 
-    async def in_sync_to_async() -> List[Any]:
+    async def in_sync_to_async() -> list[Any]:
         return await sync_to_async(plain)()
 
-    async def in_thread() -> List[Any]:
+    async def in_thread() -> list[Any]:
         return await asyncio.to_thread(plain)
 
     task = app.task(maxtries=1)(locals()[kind])

@@ -2,8 +2,9 @@
 
 import logging
 import pickle
+from collections.abc import Callable
 from pathlib import Path
-from typing import Any, Callable, List, Tuple
+from typing import Any
 
 import pytest
 import redis
@@ -17,7 +18,7 @@ def test_errors_keep_their_released_classes(tmp_path: Path) -> None:
     broker = Broker(tmp_path / "broker", None, "--requirepass", "right")
     client, stranger = (disqo.Client(broker.address, password=password) for password in ("right", None))
     wrong: Any = object()
-    cases: List[Tuple[type, Callable[[], object]]] = [
+    cases: list[tuple[type, Callable[[], object]]] = [
         (redis.ResponseError, lambda: client.execute("NONSENSE")),
         (redis.ResponseError, lambda: client._getjob(["q"], -1, 0, False)),
         (redis.AuthenticationError, lambda: stranger.add("q", "x")),

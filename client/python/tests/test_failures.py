@@ -2,8 +2,9 @@
 
 import socket
 import threading
+from collections.abc import Callable, Iterator
 from contextlib import contextmanager
-from typing import Any, Callable, Dict, Iterator, List
+from typing import Any
 
 import pytest
 import redis
@@ -41,7 +42,7 @@ def raising(error: BaseException) -> Callable[[disqo.Job], None]:
 
 
 @contextmanager
-def intercepted(monkeypatch: pytest.MonkeyPatch, errors: Dict[str, List[str]]) -> Iterator[None]:
+def intercepted(monkeypatch: pytest.MonkeyPatch, errors: dict[str, list[str]]) -> Iterator[None]:
     """Let a node answer the next commands that have one of these words with the errors for that word."""
     run = disqo._connections.node.Node.run
     parser = redis.Connection()._parser
@@ -101,7 +102,7 @@ def test_delay_and_postponement_do_not_use_up_the_ttl(
 @pytest.mark.parametrize("refused, bodies, status", [
     (False, [b"a", b"a+", b"b", b"a++"], "dead"), (True, [b"a", b"a", b"a", b"b"], "done")])
 def test_new_body_place_and_final_failure(
-        broker: Broker, monkeypatch: pytest.MonkeyPatch, refused: bool, bodies: List[bytes], status: str) -> None:
+        broker: Broker, monkeypatch: pytest.MonkeyPatch, refused: bool, bodies: list[bytes], status: str) -> None:
     errors = [ValueError(), disqo.Postpone(0, yield_place=True), disqo.Fail("no")]
     seen = []
 
@@ -119,8 +120,8 @@ def test_new_body_place_and_final_failure(
         assert (seen, client.wait(first).status) == (bodies, status)
 
 
-def test_lost_node_uses_up_no_try(cluster: List[Broker]) -> None:
-    tries: List[int] = []
+def test_lost_node_uses_up_no_try(cluster: list[Broker]) -> None:
+    tries: list[int] = []
     cluster[0].run("ADDJOB", "q", "x", 5000, "RETRY", 1, "REPLICATE", 3)
     cluster[0].kill()
     with disqo.Client(cluster[1].address) as client:

@@ -8,7 +8,6 @@ import subprocess
 import sys
 from pathlib import Path
 from textwrap import dedent
-from typing import List
 
 import pytest
 from broker import Broker, until
@@ -18,12 +17,12 @@ import disqo
 PROGRAMS = {"python": [sys.executable], "celery": [sys.executable, "-m", "celery"]}
 
 
-def blocks(page: str, language: str) -> List[str]:
+def blocks(page: str, language: str) -> list[str]:
     text = (Path(__file__).parents[1] / page).read_text()
     return [dedent(block) for block in re.findall(rf"```{language}\n(.*?) *```", text, re.DOTALL)]
 
 
-def words(command: str) -> List[str]:
+def words(command: str) -> list[str]:
     program, *arguments = shlex.split(command)
     return PROGRAMS[program] + arguments
 

@@ -1,9 +1,10 @@
 """Groups, and the settings of queues: with Client and Worker, and with real workers of Celery."""
 
 import os
+from collections.abc import Callable, Iterator
 from contextlib import ExitStack
 from pathlib import Path
-from typing import Any, Callable, Iterator, List
+from typing import Any
 
 import pytest
 from broker import Broker, until
@@ -14,7 +15,7 @@ from test_failures import DAY, OOM, intercepted, raising, work
 import disqo
 
 
-def job_ids(broker: Broker, queue: str, *words: str) -> List[str]:
+def job_ids(broker: Broker, queue: str, *words: str) -> list[str]:
     return [job.decode() for job in broker.run("JSCAN", 0, "BUSYLOOP", "QUEUE", queue, *words)[1]]
 
 
@@ -87,7 +88,7 @@ def celery(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Iterator[Callable
         yield start
 
 
-def notes(group: str) -> List[str]:
+def notes(group: str) -> list[str]:
     lines = Path(os.environ["NOTES"]).read_text(encoding="utf-8").splitlines()
     return [line.partition(" ")[2] for line in lines if line.startswith(group + " ")]
 
@@ -108,7 +109,7 @@ def test_celery_sets_groups_and_follows_defaults(broker: Broker, celery: Callabl
     assert {(job[b"retry"], job[b"max-tries"], job[b"keep"], job[b"ttl"] <= 600) for job in jobs} == {(7, 3, 9, True)}
 
 
-def test_celery_keeps_the_order_through_retries(cluster: List[Broker], celery: Callable[..., Any]) -> None:
+def test_celery_keeps_the_order_through_retries(cluster: list[Broker], celery: Callable[..., Any]) -> None:
     cluster[0].run("QSET", "celery", "ORDERED")
     tasks = celery(cluster[0], *cluster)
     for name, failures in ("a", 0), ("b", 2), ("c", 9), ("d", 0):

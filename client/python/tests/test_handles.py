@@ -3,7 +3,7 @@
 import asyncio
 import threading
 from concurrent.futures import ThreadPoolExecutor
-from typing import Any, List
+from typing import Any
 
 import pytest
 from apps import app_at, serving
@@ -14,7 +14,7 @@ import disqo
 pytestmark = pytest.mark.usefixtures("quick_stop")
 
 
-def states_of(broker: Broker, task: "disqo.Task[Any, Any]", *commands: List[Any]) -> List[str]:
+def states_of(broker: Broker, task: disqo.Task[Any, Any], *commands: list[Any]) -> list[str]:
     """Enqueue a task, and return its state after each command."""
     handle = task.enqueue()
     states = [handle.state()]
@@ -48,7 +48,7 @@ def test_states_of_a_batch(broker: Broker) -> None:
     assert asyncio.run(batch.state_async()) == "done"
 
 
-def test_every_node_knows_the_state(cluster: List[Broker]) -> None:
+def test_every_node_knows_the_state(cluster: list[Broker]) -> None:
     tasks = [app_at(node, discover=False).task(name="work")(lambda: 1) for node in cluster]
     queued = tasks[0].enqueue().id
     delayed = tasks[0].using(delay=600).enqueue().id
@@ -56,7 +56,7 @@ def test_every_node_knows_the_state(cluster: List[Broker]) -> None:
         assert [task.handle(job).state() for job in (queued, delayed)] == ["queued", "delayed"]
 
 
-def test_a_silent_node_makes_no_task_gone(cluster: List[Broker]) -> None:
+def test_a_silent_node_makes_no_task_gone(cluster: list[Broker]) -> None:
     job = cluster[0].run("ADDJOB", "default", '{"task": "work"}', 0, "REPLICATE", 1).decode()
     task = app_at(cluster[1], discover=False).task(name="work")(lambda: 1)
     with cluster[0].frozen(), pytest.raises(disqo.Unanswered, match="INCOMPLETE"):
@@ -91,7 +91,7 @@ def test_awaiting(broker: Broker) -> None:
         with pytest.raises(ValueError, match="add keep="):
             await quiet.enqueue()
         late = divide.using(delay=600).enqueue(1, 1)
-        with pytest.raises(asyncio.TimeoutError):
+        with pytest.raises(TimeoutError):
             await asyncio.wait_for(late, 0.05)
         assert await late.state_async() == "delayed"
 

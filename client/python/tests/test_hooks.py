@@ -1,9 +1,10 @@
 """Celery's failure handlers under MAXTRIES, discarded tasks, early_ack, and the place of a retry."""
 
 import json
+from collections.abc import Iterator
 from contextlib import ExitStack
 from pathlib import Path
-from typing import Any, Iterator, List, Tuple
+from typing import Any
 
 import pytest
 from broker import Broker, until
@@ -41,12 +42,12 @@ class Site:
         [job] = until(lambda: job_ids(self.broker, "shop:celery", "MATCH", f"*{task}*", *filters), str(states), 100)
         return self.broker.show(job)
 
-    def end(self, task: str) -> Tuple[bytes, str, List[str]]:
+    def end(self, task: str) -> tuple[bytes, str, list[str]]:
         """Return how a task has ended in the broker and in Celery, and its notes."""
         job = self.job(task, "dead", "finished")
         return job.get(b"outcome", job[b"state"]), self.tasks.app.AsyncResult(task).state, self.tasks.notes(task)
 
-    def run(self, kind: str, action: str) -> Tuple[bytes, str, List[str]]:
+    def run(self, kind: str, action: str) -> tuple[bytes, str, list[str]]:
         return self.end(self.send(kind, action))
 
 
@@ -79,7 +80,7 @@ def test_maxtries_ends_a_task_that_loses_its_process(site: Site) -> None:
     assert site.run("late", "die") == (b"dead", "FAILURE", ["run", "errback WorkerLostError", "signal"])
 
 
-def test_maxtries_in_a_cluster(cluster: List[Broker], tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_maxtries_in_a_cluster(cluster: list[Broker], tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     with ExitStack() as stack:
         *_, site = [Site(node, tmp_path, monkeypatch, stack) for node in cluster]  # each node needs the user
         site.start("MAXTRIES 2 ORDERED MAXJOBS 1")

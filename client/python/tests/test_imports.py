@@ -1,10 +1,10 @@
 """The modules of the package import each other in one direction."""
 
 import ast
+from collections.abc import Iterator
 from graphlib import TopologicalSorter
 from importlib.util import resolve_name
 from pathlib import Path
-from typing import Iterator
 
 import disqo
 

@@ -1,6 +1,6 @@
 """Replacing, finding and cancelling jobs with Client."""
 
-from typing import Any, Dict, List
+from typing import Any
 
 import pytest
 from broker import Broker
@@ -25,7 +25,7 @@ def lose_reply(monkeypatch: pytest.MonkeyPatch, word: str) -> None:
     monkeypatch.setattr("disqo._connections.node.Node.run", losing)
 
 
-def test_replace_find_and_cancel_at_any_node(cluster: List[Broker]) -> None:
+def test_replace_find_and_cancel_at_any_node(cluster: list[Broker]) -> None:
     a, b, c = (disqo.Client(node.address, decode_responses=True) for node in cluster)
     first = a.add("q", "1", unique="k", replace=True, delay=2 * DAY)
     assert a.show(first)["ttl"] > 2.9 * DAY
@@ -53,7 +53,7 @@ def test_cancel_key_follows_a_replacement(broker: Broker, monkeypatch: pytest.Mo
     client.add("q", "old", unique="k")
     find = disqo._connections.keys.find
 
-    def overtaken(*args: Any) -> List[str]:
+    def overtaken(*args: Any) -> list[str]:
         monkeypatch.undo()
         jobs = find(*args)
         client.add("q", "new", unique="k", replace=True)
@@ -71,7 +71,7 @@ def test_cancel_key_follows_a_replacement(broker: Broker, monkeypatch: pytest.Mo
     ({"unique": "k", "replace": True, "unique_for": 5}, "choose one"),
     ({"unique": "k", "replace": True, "max_delay": -0.5}, "from 0"),
 ])
-def test_conflicting_options(options: Dict[str, Any], text: str) -> None:
+def test_conflicting_options(options: dict[str, Any], text: str) -> None:
     with pytest.raises(disqo.DisqoError, match=text):
         disqo.Client("127.0.0.1:1").add("q", "x", **options)
 
@@ -101,7 +101,7 @@ def test_lost_replies(broker: Broker, monkeypatch: pytest.MonkeyPatch) -> None:
         client.cancel(job)
 
 
-def test_a_silent_node_is_not_taken_for_no_job(cluster: List[Broker]) -> None:
+def test_a_silent_node_is_not_taken_for_no_job(cluster: list[Broker]) -> None:
     job = disqo.Client(cluster[2].address).add("q", "x", unique="k", replicate=1, delay=3600)
     client = disqo.Client(cluster[0].address, discover=False)
     with cluster[2].frozen():

@@ -2,11 +2,11 @@
 
 import gc
 import logging
-import socket
 import threading
+from collections.abc import Callable, Iterator
 from contextlib import ExitStack
 from types import MethodType
-from typing import Any, Callable, Iterator, List
+from typing import Any
 
 import pytest
 from balancer import Balancer
@@ -40,9 +40,9 @@ def send(connection: Any, queue: str, *bodies: object, **options: Any) -> None:
         Producer(connection).publish(body, routing_key=queue, **options)
 
 
-def consume(connection: Any, *queues: Any, prefetch: int = 0, ack: bool = True) -> List[Any]:
+def consume(connection: Any, *queues: Any, prefetch: int = 0, ack: bool = True) -> list[Any]:
     """Start a consumer, and return the list to which it adds its messages."""
-    messages: List[Any] = []
+    messages: list[Any] = []
 
     def on_message(message: Any) -> None:
         messages.append(message)
@@ -54,7 +54,7 @@ def consume(connection: Any, *queues: Any, prefetch: int = 0, ack: bool = True) 
     return messages
 
 
-def drain(connection: Any, messages: List[Any], count: int) -> List[Any]:
+def drain(connection: Any, messages: list[Any], count: int) -> list[Any]:
     """Wait until there are so many messages, and return their bodies."""
     while len(messages) < count:
         connection.drain_events(timeout=90)
@@ -67,7 +67,7 @@ def only_job(broker: Broker, queue: str) -> Any:
     return broker.show(job)
 
 
-def lengths(broker: Broker, *queues: str) -> List[int]:
+def lengths(broker: Broker, *queues: str) -> list[int]:
     return [broker.run("QLEN", queue, "LOCAL") for queue in queues]
 
 
@@ -115,7 +115,7 @@ def test_message_without_a_queue(broker: Broker, connect: Connect, caplog: pytes
 
 
 @pytest.mark.parametrize("scope", ["node", "cluster"])
-def test_binding_of_a_lost_node(cluster: List[Broker], connect: Connect, scope: str) -> None:
+def test_binding_of_a_lost_node(cluster: list[Broker], connect: Connect, scope: str) -> None:
     for node in cluster:
         node.run("CONFIG", "SET", "command-scope", scope)
     Queue("feeds", TOPIC, "feed.#")(connect(cluster[0])).declare()
@@ -130,7 +130,7 @@ def test_binding_of_a_lost_node(cluster: List[Broker], connect: Connect, scope: 
 
 
 @pytest.mark.parametrize("scope", ["node", "cluster"])
-def test_purge_counts_at_all_nodes(cluster: List[Broker], connect: Connect, scope: str) -> None:
+def test_purge_counts_at_all_nodes(cluster: list[Broker], connect: Connect, scope: str) -> None:
     for node in cluster:
         node.run("CONFIG", "SET", "command-scope", scope)
         send(connect(node), "q", 1, 2)
@@ -141,14 +141,14 @@ def test_purge_counts_at_all_nodes(cluster: List[Broker], connect: Connect, scop
 def test_consumer_binds_again_after_an_outage(broker: Broker, connect: Connect) -> None:
     worker = connect(broker, polling_interval=1)
     consume(worker, Queue("feeds", TOPIC, "feed.#"))
-    with pytest.raises(socket.timeout):
+    with pytest.raises(TimeoutError):
         worker.drain_events(timeout=0)
     broker.run("QPURGE", "_kombu.binding.news")
     broker.stop()
     broker.start()
 
     def bound() -> bool:
-        with pytest.raises(socket.timeout):
+        with pytest.raises(TimeoutError):
             worker.drain_events(timeout=0)
         return lengths(broker, "_kombu.binding.news") == [1]
 
@@ -211,7 +211,7 @@ def test_prefetch(broker: Broker, connect: Connect) -> None:
     send(connection, "q", *range(10))
     messages = consume(connection, "q", prefetch=3, ack=False)
     drain(connection, messages, 3)
-    with pytest.raises(socket.timeout):
+    with pytest.raises(TimeoutError):
         connection.drain_events(timeout=0.1)
     assert lengths(broker, "q") == [7]
 
@@ -221,7 +221,7 @@ def test_prefetch(broker: Broker, connect: Connect) -> None:
     for message in messages:
         message.ack()
     drain(connection, messages, 4)
-    with pytest.raises(socket.timeout):
+    with pytest.raises(TimeoutError):
         connection.drain_events(timeout=0.1)
     assert lengths(broker, "q") == [6]
 
@@ -312,7 +312,7 @@ def test_keep_is_for_tasks_but_not_for_replies(
 
 
 def test_undeclared_broadcast_reaches_a_node_that_the_producer_does_not_know(
-        cluster: List[Broker], connect: Connect) -> None:
+        cluster: list[Broker], connect: Connect) -> None:
     consumer = connect(cluster[0], discover=False)
     messages = consume(consumer, Queue("mine", FANOUT))
     until(lambda: cluster[1].run("PUBLISH", "all", "not a message"), "the other node knows of the subscriber")
@@ -320,7 +320,7 @@ def test_undeclared_broadcast_reaches_a_node_that_the_producer_does_not_know(
     assert drain(consumer, messages, 1) == ["hello"]
 
 
-def test_bindings_are_known_at_every_node_without_discovery(cluster: List[Broker], connect: Connect) -> None:
+def test_bindings_are_known_at_every_node_without_discovery(cluster: list[Broker], connect: Connect) -> None:
     producers = [Producer(connect(node, discover=False), TOPIC) for node in cluster]
     for producer in producers:
         producer.publish("nobody is bound yet", routing_key="a.b")
@@ -332,7 +332,7 @@ def test_bindings_are_known_at_every_node_without_discovery(cluster: List[Broker
 
 
 @pytest.mark.timeout(900)  # thousands of round trips, which take minutes on a busy machine
-def test_first_binding_is_known_everywhere_as_soon_as_it_is_declared(cluster: List[Broker], connect: Connect) -> None:
+def test_first_binding_is_known_everywhere_as_soon_as_it_is_declared(cluster: list[Broker], connect: Connect) -> None:
     channels = [connect(node, discover=False).default_channel for node in cluster]
     readers = [connect(node, discover=False).default_channel for node in cluster]
     for i in range(300):

@@ -1,9 +1,10 @@
 """The parts of the client contract that only Python has: kinds of handlers, forks from C, and options of redis-py."""
 
 import asyncio
+from collections.abc import AsyncIterator, Callable, Iterator
 from concurrent.futures import Future
 from contextlib import suppress
-from typing import Any, AsyncIterator, Callable, Iterator
+from typing import Any
 
 import pytest
 from broker import Broker
@@ -35,7 +36,7 @@ class Awaitable:
 
 
 def returns_future(job: disqo.Job) -> object:
-    future: "Future[None]" = Future()
+    future: Future[None] = Future()
     future.set_exception(ValueError("it ran"))
     return future
 

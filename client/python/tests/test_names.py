@@ -4,7 +4,6 @@ import os
 import sys
 from contextlib import closing
 from pathlib import Path
-from typing import List, Optional
 
 import pytest
 from broker import Broker, until
@@ -12,7 +11,7 @@ from broker import Broker, until
 import disqo
 
 
-def names(broker: Broker) -> List[str]:
+def names(broker: Broker) -> list[str]:
     """Return the names of the connections that have one."""
     lines = [line.split() for line in broker.run("CLIENT", "LIST").decode().splitlines()]
     return [word[5:] for line in lines for word in line if word.startswith("name=") and word != "name="]
@@ -24,7 +23,7 @@ def names(broker: Broker) -> List[str]:
     ("worker.py", "mailer", "mailer"),
 ])
 def test_name_survives_a_reconnect(
-        broker: Broker, monkeypatch: pytest.MonkeyPatch, script: str, given: Optional[str], name: str) -> None:
+        broker: Broker, monkeypatch: pytest.MonkeyPatch, script: str, given: str | None, name: str) -> None:
     monkeypatch.setattr(sys, "argv", [script])
     with disqo.Client(broker.address, client_name=given) as client:
         client.add("other", "the connection exists before the worker does")

@@ -1,7 +1,6 @@
 """Celery reads the replies that name a node which is down."""
 
 import threading
-from typing import List
 
 from broker import Broker, until
 from kombu import Connection, Exchange, Queue
@@ -11,14 +10,14 @@ import disqo.celery
 from disqo._celery import revoked
 
 
-def test_the_search_for_revoked_tasks_goes_on(cluster: List[Broker]) -> None:
+def test_the_search_for_revoked_tasks_goes_on(cluster: list[Broker]) -> None:
     with disqo.Client(cluster[0].address) as client:
         job = client.add("q", "x", delay=3600)
         cluster[2].stop()
         assert [found["id"].decode() for found in revoked._delayed(client, "q", threading.Event())] == [job]
 
 
-def test_bindings_are_read_behind_a_load_balancer(cluster: List[Broker]) -> None:
+def test_bindings_are_read_behind_a_load_balancer(cluster: list[Broker]) -> None:
     def connect(node: Broker) -> Connection:
         return Connection(f"disqo://{node.address}", transport_options={"discover": False})
 

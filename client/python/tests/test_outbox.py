@@ -3,19 +3,19 @@
 import asyncio
 import subprocess
 import sys
+from collections.abc import Iterator
 from contextlib import closing
-from typing import Any, Iterator, List
+from typing import Any
 
 import asyncpg
+import databases
 import psycopg
 import psycopg2.pool
 import pytest
+from databases import Database, run_django
 from sqlalchemy import create_engine, text
 from sqlalchemy.ext.asyncio import AsyncSession, async_scoped_session, create_async_engine
 from sqlalchemy.orm import Session, scoped_session, sessionmaker
-
-import databases
-from databases import Database, run_django
 
 import disqo
 import disqo.testing
@@ -41,7 +41,7 @@ def tasks() -> Iterator[disqo.testing.Capture]:
         yield captured
 
 
-def numbers(tasks: disqo.testing.Capture) -> List[int]:
+def numbers(tasks: disqo.testing.Capture) -> list[int]:
     return [args["number"] for args in tasks.enqueued(note)]
 
 

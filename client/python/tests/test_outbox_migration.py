@@ -1,6 +1,6 @@
 """Django's migration for the outbox. cmd/disqo-outbox compares it with the relay's schema, also for MariaDB."""
 
-from typing import Any, List
+from typing import Any
 
 import databases
 from databases import Database, run_django
@@ -27,7 +27,7 @@ except django.core.exceptions.ImproperlyConfigured as e:
     return run_django(program, INSTALLED_APPS=["disqo.django"], DATABASES={"default": database}, **settings)
 
 
-def tables(database: Database) -> List[str]:
+def tables(database: Database) -> list[str]:
     return [name for name, in database("SELECT schemaname || '.' || tablename FROM pg_tables "
                                        "WHERE tableowner = 'root' AND tablename LIKE '%outbox%' ORDER BY 1")]
 

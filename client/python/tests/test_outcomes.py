@@ -1,7 +1,8 @@
 """What becomes of Celery's tasks on queues with settings. All tests share one broker and one worker."""
 
+from collections.abc import Iterator
 from pathlib import Path
-from typing import Any, Dict, Iterator, List, Optional
+from typing import Any
 from uuid import uuid4
 
 import pytest
@@ -36,7 +37,7 @@ class Site:
     def drain(self, queue: str) -> None:
         until(lambda: not job_ids(self.broker, queue, "STATE", "active", "STATE", "queued"), f"{queue} is empty", 100)
 
-    def job(self, queue: str, name: str, state: str) -> Dict[bytes, Any]:
+    def job(self, queue: str, name: str, state: str) -> dict[bytes, Any]:
         """Wait until the only job of a task has a state, and return its fields."""
         [job] = until(lambda: job_ids(self.broker, queue, "MATCH", f"*{name}*", "STATE", state), f"it is {state}", 100)
         return dict(self.broker.show(job))
@@ -101,7 +102,7 @@ def test_generous_settings_change_nothing(site: Site, kind: str) -> None:
     (["succeed"], {"headers": {"compression": "application/x-gzip"}}, 0, b"error: "),
 ])
 def test_history(
-        site: Site, kind: str, actions: List[str], options: Any, tries: int, failure: Optional[bytes]) -> None:
+        site: Site, kind: str, actions: list[str], options: Any, tries: int, failure: bytes | None) -> None:
     before = nacks(site, "history")
     job = site.job("history", site.send("history", *actions, kind=kind, **options), "finished")
     assert (job[b"outcome"], nacks(site, "history") - before) == (b"failed" if failure else b"done", tries)
@@ -110,7 +111,7 @@ def test_history(
 
 @pytest.mark.parametrize("actions, state", [
     (["fail"], "finished"), (["retry"] * 3, "dead"), (["handle"] * 3, "dead"), (["unpicklable"] * 3, "dead")])
-def test_reason_has_the_traceback_of_the_task(site: Site, actions: List[str], state: str) -> None:
+def test_reason_has_the_traceback_of_the_task(site: Site, actions: list[str], state: str) -> None:
     error, trace = site.job("history", site.send("history", *actions), state)[b"reason"].split(b"\n", 1)
     assert error in (b"ValueError: no", b"Unpicklable: no")
     assert b"in play" in trace

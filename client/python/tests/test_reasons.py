@@ -1,6 +1,6 @@
 """A reason has the error on its first line, and then the traceback."""
 
-from typing import Callable, Type
+from collections.abc import Callable
 
 import pytest
 from broker import Broker
@@ -30,7 +30,7 @@ def descend(depth: int, error: Exception) -> None:
 
 
 @pytest.mark.parametrize("kind", KINDS)
-def test_error_then_traceback(broker: Broker, kind: Type[Exception]) -> None:
+def test_error_then_traceback(broker: Broker, kind: type[Exception]) -> None:
     line, trace = fail_once(broker, raising(kind("a\r\nb\n\udcff"))).split("\n", 1)
     assert line == f"{kind.__name__}: a b \\udcff"
     assert trace.startswith("Traceback") and "in handle" in trace
@@ -50,7 +50,7 @@ def test_an_error_without_a_traceback_is_one_line() -> None:
 
 
 @pytest.mark.parametrize("kind", [ValueError, disqo.Bury])
-def test_a_node_with_small_jobs_gets_the_beginning(broker: Broker, kind: Type[Exception]) -> None:
+def test_a_node_with_small_jobs_gets_the_beginning(broker: Broker, kind: type[Exception]) -> None:
     broker.run("CONFIG", "SET", "max-job-size", 1024)
     reason = fail_once(broker, lambda _: descend(100, kind("no")))
     assert reason.startswith(f"{kind.__name__}: no\n") and len(reason.encode()) == 512

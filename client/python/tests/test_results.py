@@ -1,7 +1,7 @@
 """Kept jobs, their results, and waiting for them."""
 
 from concurrent.futures import ThreadPoolExecutor
-from typing import Any, List
+from typing import Any
 
 import pytest
 from broker import Broker, free_port, until
@@ -13,7 +13,7 @@ from disqo import Outcome
 MEBIBYTE = 1 << 20
 
 
-def outcomes(broker: Broker, *results: object) -> List[Outcome]:
+def outcomes(broker: Broker, *results: object) -> list[Outcome]:
     """Do a job for each result, and return their outcomes."""
     with disqo.Client(broker.address) as client:
         ids = client.add_many("q", [str(i) for i in range(len(results))], keep=600)
@@ -71,7 +71,7 @@ def test_a_successor_is_kept_too(broker: Broker) -> None:
         assert broker.show(successor["id"])[b"keep"] == 600
 
 
-def test_waiting_outlasts_its_node(cluster: List[Broker]) -> None:
+def test_waiting_outlasts_its_node(cluster: list[Broker]) -> None:
     with disqo.Client(cluster[0].address) as client, ThreadPoolExecutor() as threads:
         job = client.add("q", "x", keep=600, replicate=3, sync=3)
         outcome = threads.submit(client.wait, job, 60)

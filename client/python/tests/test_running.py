@@ -3,7 +3,7 @@
 import asyncio
 import logging
 import threading
-from typing import Any, List, Optional
+from typing import Any
 
 import pytest
 from broker import Broker, until
@@ -35,7 +35,7 @@ def test_progress_is_cut_between_characters() -> None:
 
 @pytest.mark.parametrize("error", [None, ValueError(), disqo.Postpone(0)])
 def test_a_handler_reports_progress_until_it_is_cancelled(
-        broker: Broker, caplog: pytest.LogCaptureFixture, error: Optional[Exception]) -> None:
+        broker: Broker, caplog: pytest.LogCaptureFixture, error: Exception | None) -> None:
     client = disqo.Client(broker.address)
     id = client.add("q", "x", retry=6)
     assert client.progress(id) is None
@@ -61,7 +61,7 @@ def test_a_job_fails_at_its_time_limit_while_its_handler_hangs(broker: Broker, l
     client = disqo.Client(broker.address)
     id = client.add("q", "x", backoff=(1000, 1000))
     release = threading.Event()
-    errors: List[Any] = []
+    errors: list[Any] = []
 
     def handle(job: disqo.Job) -> None:
         release.wait(90)

@@ -4,9 +4,10 @@ import os
 import random
 import socket
 import threading
+from collections.abc import Iterable
 from contextlib import ExitStack
 from pathlib import Path
-from typing import Any, Iterable, List, Set
+from typing import Any
 
 import pytest
 from balancer import Balancer
@@ -36,7 +37,7 @@ def node_of(client: disqo.Client) -> bytes:
     return bytes(client.execute("HELLO")[1])
 
 
-def ids(nodes: Iterable[Broker]) -> Set[bytes]:
+def ids(nodes: Iterable[Broker]) -> set[bytes]:
     return set(map(id_of, nodes))
 
 
@@ -53,7 +54,7 @@ def has_client(node: Broker, name: str) -> bool:
         return f" name={name} ".encode() in connection.makefile("rb").read()
 
 
-def test_first_commands_reach_all_nodes_only_with_the_option(cluster: List[Broker]) -> None:
+def test_first_commands_reach_all_nodes_only_with_the_option(cluster: list[Broker]) -> None:
     first = cluster[0].address
     jobs = [disqo.Client(first, spread=True).add("q", "x") for _ in range(CLIENTS)]
     assert {job[2:10].encode() for job in jobs} == {id[:8] for id in ids(cluster)}
@@ -64,14 +65,14 @@ def test_first_commands_reach_all_nodes_only_with_the_option(cluster: List[Broke
         disqo.Client(first, spread="false")  # type: ignore[arg-type]
 
 
-def test_without_discovery_only_configured_addresses_are_used(cluster: List[Broker]) -> None:
+def test_without_discovery_only_configured_addresses_are_used(cluster: list[Broker]) -> None:
     addresses = [node.address for node in cluster[:2]]
     used = {node_of(disqo.Client(*addresses, spread=True, discover=False)) for _ in range(CLIENTS)}
     assert used == ids(cluster[:2])
 
 
 def test_a_node_counts_once_and_a_new_one_takes_only_its_share() -> None:
-    def choices() -> List[int]:
+    def choices() -> list[int]:
         for ranks in clients:
             ranks.healthy = {("node", port): f"id {port}" for port in listed}
         return [min(nodes, key=ranks.of).endpoint.port for ranks in clients]
@@ -87,7 +88,7 @@ def test_a_node_counts_once_and_a_new_one_takes_only_its_share() -> None:
     assert all(new in (old, 4) for old, new in zip(before, after))
 
 
-def test_client_leaves_a_leaving_node_and_finds_a_new_one(cluster: List[Broker], tmp_path: Path) -> None:
+def test_client_leaves_a_leaving_node_and_finds_a_new_one(cluster: list[Broker], tmp_path: Path) -> None:
     clients = [disqo.Client(cluster[0].address, spread=True) for _ in range(2 * CLIENTS)]
     assert set(map(node_of, clients)) == ids(cluster)
     new = Broker(tmp_path / "new", cluster[0].run("CONFIG", "GET", "cluster-name")[1].decode())
@@ -101,12 +102,12 @@ def test_client_leaves_a_leaving_node_and_finds_a_new_one(cluster: List[Broker],
 
 @pytest.mark.parametrize("held", [False, True])
 def test_worker_returns_to_its_node_and_closes_other_connections(
-        cluster: List[Broker], quick_stop: None, held: bool) -> None:
+        cluster: list[Broker], quick_stop: None, held: bool) -> None:
     def handle(job: disqo.Job) -> None:
         done.append(job.body)
         assert job.body != b"slow" or back.wait(90)
 
-    done: List[bytes] = []
+    done: list[bytes] = []
     back = threading.Event()
     own = cluster[2]
     client = client_at(own, cluster[0].address, client_name="mover")
@@ -124,7 +125,7 @@ def test_worker_returns_to_its_node_and_closes_other_connections(
     assert done == [b"slow", b"quick"]
 
 
-def test_forked_children_draw_their_own_nodes(cluster: List[Broker]) -> None:
+def test_forked_children_draw_their_own_nodes(cluster: list[Broker]) -> None:
     client = disqo.Client(cluster[0].address, spread=True)
     own = node_of(client)
     for _ in range(CLIENTS):

@@ -3,7 +3,8 @@
 import json
 import time
 import uuid
-from typing import Any, Iterator, List, Optional
+from collections.abc import Iterator
+from typing import Any
 
 import pytest
 from apps import reason, serving
@@ -15,7 +16,7 @@ import disqo
 from disqo import Counts
 
 
-def waiting_for(broker: Broker, app: disqo.App, batch: str, waited: float = 0) -> "disqo.Handle[Counts]":
+def waiting_for(broker: Broker, app: disqo.App, batch: str, waited: float = 0) -> disqo.Handle[Counts]:
     """Add a task that has begun to wait for a job, as for a batch of three tasks."""
     @app.task
     def wait() -> Counts:
@@ -27,7 +28,7 @@ def waiting_for(broker: Broker, app: disqo.App, batch: str, waited: float = 0) -
 
 @pytest.mark.parametrize("is_ordered", [False, True])
 def test_one_handler_is_enough(broker: Broker, app: disqo.App, wire: Wire, is_ordered: bool) -> None:
-    listed: List[int] = []
+    listed: list[int] = []
     if is_ordered:
         broker.run("QSET", "default", "ORDERED")
 
@@ -42,12 +43,12 @@ def test_one_handler_is_enough(broker: Broker, app: disqo.App, wire: Wire, is_or
         if n == 2 and not is_ordered:
             raise disqo.Bury("no")
 
-    async def calls() -> List[disqo.Call]:
+    async def calls() -> list[disqo.Call]:
         listed.append(1)
         return [item.call(n) for n in range(3)]
 
     @app.task
-    async def publish() -> List[Counts]:
+    async def publish() -> list[Counts]:
         task = disqo.current_task()
         return [await task.batch_async("none", []), await task.batch_async("all", calls)]
 
@@ -65,8 +66,8 @@ def test_one_handler_is_enough(broker: Broker, app: disqo.App, wire: Wire, is_or
     ("g", None, "default", "h", False), ("g", "other", "default", "g", True), ("g", "other", "other", "g", False),
 ])
 def test_an_ordered_task_yields_only_to_its_own_batch(
-        broker: Broker, app: disqo.App, group: Optional[str], queue: Optional[str], item_queue: str,
-        item_group: Optional[str], yields: bool) -> None:
+        broker: Broker, app: disqo.App, group: str | None, queue: str | None, item_queue: str,
+        item_group: str | None, yields: bool) -> None:
     broker.run("QSET", "default", "ORDERED")
     item = app.task(name="item", queue=item_queue, group=item_group)(lambda: None)
     wait = app.task(name="wait", group=group)(lambda: disqo.current_task().batch("all", [item.call()], queue=queue))
@@ -130,9 +131,9 @@ def test_a_dead_batch_fails_the_task(broker: Broker, app: disqo.App) -> None:
 
 
 @pytest.mark.usefixtures("quick_stop")
-def test_a_batch_on_a_silent_node_is_not_gone(cluster: List[Broker]) -> None:
+def test_a_batch_on_a_silent_node_is_not_gone(cluster: list[Broker]) -> None:
     batch = cluster[2].run("ADDJOB", "other", "x", 0, "REPLICATE", 1).decode()
-    errors: List[Any] = []
+    errors: list[Any] = []
     with disqo.Client(cluster[0].address) as client:
         app = disqo.App(client)
         waiting_for(cluster[0], app, batch, 3600)

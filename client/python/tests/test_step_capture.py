@@ -1,9 +1,10 @@
 """disqo.testing imitates steps."""
 
 import asyncio
+from collections.abc import Iterator
 from concurrent.futures import ThreadPoolExecutor
 from datetime import datetime, timedelta, timezone
-from typing import Any, Iterator, List
+from typing import Any
 
 import pytest
 
@@ -23,12 +24,12 @@ def tasks(app: disqo.App) -> Iterator[Capture]:
 
 
 @pytest.fixture
-def ran() -> List[Any]:
+def ran() -> list[Any]:
     return []
 
 
 @pytest.fixture
-def fulfil(app: disqo.App, ran: List[Any]) -> Any:
+def fulfil(app: disqo.App, ran: list[Any]) -> Any:
     @app.task
     def fulfil() -> int:
         task = disqo.current_task()
@@ -40,7 +41,7 @@ def fulfil(app: disqo.App, ran: List[Any]) -> Any:
     return fulfil
 
 
-def test_a_sleep_ends_the_run(app: disqo.App, tasks: Capture, fulfil: Any, ran: List[Any]) -> None:
+def test_a_sleep_ends_the_run(app: disqo.App, tasks: Capture, fulfil: Any, ran: list[Any]) -> None:
     note = app.task(name="note")(lambda text: ran.append(text))
     fulfil.enqueue()
     note.using(delay=timedelta(days=4)).enqueue("later")
@@ -49,7 +50,7 @@ def test_a_sleep_ends_the_run(app: disqo.App, tasks: Capture, fulfil: Any, ran: 
     assert ran == ["start", "charge", "earlier", "start", "review", "later"]
 
 
-def test_a_test_can_stop_at_a_sleep(tasks: Capture, fulfil: Any, ran: List[Any]) -> None:
+def test_a_test_can_stop_at_a_sleep(tasks: Capture, fulfil: Any, ran: list[Any]) -> None:
     first, second = fulfil.enqueue(), fulfil.enqueue()
     tasks.run(within=timedelta(days=2))
     assert first.state() == "delayed" and first.cancel() and "review" not in ran
@@ -57,7 +58,7 @@ def test_a_test_can_stop_at_a_sleep(tasks: Capture, fulfil: Any, ran: List[Any])
     assert (first.state(), second.state(), ran.count("review")) == ("gone", "done", 1)
 
 
-def test_a_direct_call_does_not_sleep(fulfil: Any, ran: List[Any], monkeypatch: pytest.MonkeyPatch) -> None:
+def test_a_direct_call_does_not_sleep(fulfil: Any, ran: list[Any], monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr("disqo._steps.link.under_way", set())  # other tests leave stuck tasks behind
     assert fulfil() == 7 and ran == ["start", "charge", "review"]
     with pytest.raises(disqo.StepError, match="disqo.testing.capture"):
@@ -92,7 +93,7 @@ def test_an_async_test_can_run_both_kinds_of_tasks(app: disqo.App, tasks: Captur
     asyncio.run(test())
 
 
-def test_a_dead_task_goes_on_at_its_cursor(app: disqo.App, tasks: Capture, ran: List[Any]) -> None:
+def test_a_dead_task_goes_on_at_its_cursor(app: disqo.App, tasks: Capture, ran: list[Any]) -> None:
     @app.task
     def loop() -> None:
         cursor = disqo.current_task().cursor("items", 0)
@@ -112,7 +113,7 @@ def test_a_dead_task_goes_on_at_its_cursor(app: disqo.App, tasks: Capture, ran: 
 
 @pytest.mark.parametrize("ends_itself", ["cancel", "replace"])
 def test_a_task_that_is_cancelled_or_replaced_does_not_wake(
-        app: disqo.App, tasks: Capture, ran: List[Any], ends_itself: str) -> None:
+        app: disqo.App, tasks: Capture, ran: list[Any], ends_itself: str) -> None:
     def end() -> None:
         keyed.cancel("key") if ends_itself == "cancel" else keyed.enqueue(is_old=False)
 
@@ -130,7 +131,7 @@ def test_a_task_that_is_cancelled_or_replaced_does_not_wake(
     assert not ran and handle.state() == "gone"
 
 
-def test_a_long_batch_takes_two_runs(app: disqo.App, tasks: Capture, ran: List[Any]) -> None:
+def test_a_long_batch_takes_two_runs(app: disqo.App, tasks: Capture, ran: list[Any]) -> None:
     item = app.task(name="item", delay=timedelta(days=30))(lambda n: 1 / n)
 
     @app.task

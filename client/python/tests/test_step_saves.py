@@ -3,7 +3,7 @@
 import asyncio
 import threading
 from contextlib import suppress
-from typing import Any, List
+from typing import Any
 
 import pytest
 import redis
@@ -15,12 +15,12 @@ from wire import Wire, Write
 import disqo
 
 
-def sent(wire: Wire, name: str) -> List[List[str]]:
+def sent(wire: Wire, name: str) -> list[list[str]]:
     """Return the commands of one name that carry a body, without the job and the body."""
     return [words[2:-1] for write in wire.writes for words in write if words[0] == name and "BODY" in words]
 
 
-def two_steps(app: disqo.App, ran: List[str], **options: Any) -> Any:
+def two_steps(app: disqo.App, ran: list[str], **options: Any) -> Any:
     @app.task(**options)
     def both() -> int:
         for name in "ab":
@@ -33,8 +33,8 @@ def two_steps(app: disqo.App, ran: List[str], **options: Any) -> Any:
 @pytest.mark.parametrize("error", ["TRYAGAIN later", "ERR the leader has failed"])
 def test_a_refused_save_travels_with_a_nack(
         app: disqo.App, wire: Wire, caplog: pytest.LogCaptureFixture, error: str) -> None:
-    ran: List[str] = []
-    refused: List[Any] = []
+    ran: list[str] = []
+    refused: list[Any] = []
     wire.refuse(lambda command: (refused.append(command) or error) if is_save(command) else None)
     both = two_steps(app, ran)
     with serving(app):
@@ -44,9 +44,9 @@ def test_a_refused_save_travels_with_a_nack(
 
 
 @pytest.mark.usefixtures("quick_stop")
-def test_an_unanswered_save_is_not_repeated(cluster: List[Broker], monkeypatch: pytest.MonkeyPatch) -> None:
+def test_an_unanswered_save_is_not_repeated(cluster: list[Broker], monkeypatch: pytest.MonkeyPatch) -> None:
     read_all = disqo._connections.node.Node._read_all
-    saves: List[Any] = []
+    saves: list[Any] = []
 
     def lose_reply(node: Any, connection: Any, commands: Any, *rest: Any) -> None:
         if is_save(commands[0]):
@@ -55,7 +55,7 @@ def test_an_unanswered_save_is_not_repeated(cluster: List[Broker], monkeypatch: 
         read_all(node, connection, commands, *rest)
 
     monkeypatch.setattr(disqo._connections.node.Node, "_read_all", lose_reply)
-    ran: List[str] = []
+    ran: list[str] = []
     with disqo.Client(*(node.address for node in cluster)) as client:
         app = disqo.App(client)
         both = two_steps(app, ran, retry=2)  # the lost save may arrive after the NACK
@@ -74,7 +74,7 @@ def test_a_full_broker_lets_the_task_go_on(
 
 
 def test_a_refused_sleep_is_a_failed_try(broker: Broker, app: disqo.App, wire: Wire) -> None:
-    deaths: List[BaseException] = []
+    deaths: list[BaseException] = []
     app.on_dead(lambda message, error: deaths.append(error))
     wire.refuse(lambda command: "OOM no memory" if command[0] == "NACK" and "BODY" in command else None)
     job = app.task(name="t", maxtries=2)(lambda: disqo.current_task().sleep("long", 3 * 86400)).enqueue().id
@@ -104,7 +104,7 @@ def test_a_job_that_is_too_large(broker: Broker, app: disqo.App) -> None:
 
 @pytest.mark.parametrize("cause", ["cancelled", "stale token"])
 def test_a_lost_job_saves_nothing(broker: Broker, app: disqo.App, cause: str) -> None:
-    events: List[Any] = []
+    events: list[Any] = []
 
     def lose(job: str) -> None:
         if cause == "cancelled":
@@ -128,7 +128,7 @@ def test_a_lost_job_saves_nothing(broker: Broker, app: disqo.App, cause: str) ->
 
 
 def test_a_stopping_worker_gives_the_task_back_before_its_next_step(broker: Broker, app: disqo.App) -> None:
-    ran: List[str] = []
+    ran: list[str] = []
 
     @app.task
     def long() -> None:
@@ -143,7 +143,7 @@ def test_a_stopping_worker_gives_the_task_back_before_its_next_step(broker: Brok
 
 
 def test_a_retiring_worker_finishes_the_task(app: disqo.App) -> None:
-    ran: List[str] = []
+    ran: list[str] = []
     two_steps(app, ran).enqueue()
     worker = app.worker()
     worker._shift.starts_max = 1
@@ -153,7 +153,7 @@ def test_a_retiring_worker_finishes_the_task(app: disqo.App) -> None:
 
 @pytest.mark.parametrize("looks, saved", [(True, []), (False, ["a"])])
 def test_a_step_that_has_seen_its_cancellation_is_not_saved(
-        broker: Broker, app: disqo.App, looks: bool, saved: List[str]) -> None:
+        broker: Broker, app: disqo.App, looks: bool, saved: list[str]) -> None:
     def work(cancelled: Any) -> None:
         worker.stop()
         assert cancelled.wait(30) if looks else until(lambda: cancelled.since, "the stop time is over")
@@ -212,7 +212,7 @@ def test_a_cursor_is_saved_when_the_delivery_ends(
 
 
 def test_a_loop_goes_on_after_a_stop(app: disqo.App) -> None:
-    items: List[int] = []
+    items: list[int] = []
 
     @app.task
     async def loop() -> None:
@@ -264,8 +264,8 @@ def test_a_cursor_is_saved_once_a_second(broker: Broker, app: disqo.App, wire: W
 
 def test_the_report_of_a_time_limit_waits_for_a_save_and_is_the_last_word(
         broker: Broker, app: disqo.App, wire: Wire) -> None:
-    cancelled: List[Any] = []
-    order: List[str] = []
+    cancelled: list[Any] = []
+    order: list[str] = []
 
     def hold_up(write: Write) -> None:
         if is_save(write[-1]):

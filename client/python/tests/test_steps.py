@@ -3,14 +3,14 @@
 import asyncio
 import json
 import logging
-import sys
 import threading
 import time
 import uuid
+from collections.abc import Iterator
 from contextlib import suppress
 from datetime import datetime, timedelta, timezone
 from pathlib import Path
-from typing import Any, Iterator, List
+from typing import Any
 
 import pytest
 from apps import reason, serving
@@ -25,7 +25,7 @@ DAY = 86400
 
 
 def test_a_retry_and_a_kick_go_on_at_the_failed_step(broker: Broker, app: disqo.App) -> None:
-    ran: List[str] = []
+    ran: list[str] = []
     keys = set()
 
     def run(name: str, failures: int = 0) -> str:
@@ -52,7 +52,7 @@ def test_a_retry_and_a_kick_go_on_at_the_failed_step(broker: Broker, app: disqo.
 def test_a_sleep_uses_no_try_and_is_no_failure(
         broker: Broker, app: disqo.App, caplog: pytest.LogCaptureFixture) -> None:
     caplog.set_level(logging.INFO)
-    ran: List[Any] = []
+    ran: list[Any] = []
     app.on_dead(lambda message, error: ran.append(error))
 
     @app.task(maxtries=1)
@@ -113,7 +113,7 @@ def test_a_task_that_fails_after_its_sleep_is_retrying(broker: Broker, app: disq
 
 @pytest.mark.parametrize("then", ["return", "raise", "bury", "step", "hang", "middleware"])
 def test_a_swallowed_sleep_stands(broker: Broker, app: disqo.App, then: str) -> None:
-    seen: List[Any] = []
+    seen: list[Any] = []
     release = threading.Event()
 
     @app.on_run
@@ -149,11 +149,8 @@ def test_a_sleep_in_a_task_of_asyncio(broker: Broker, app: disqo.App) -> None:
     @app.task(maxtries=1)
     async def nested() -> None:
         sleep = disqo.current_task().sleep_async("long", DAY)
-        if sys.version_info >= (3, 11):
-            async with asyncio.TaskGroup() as group:
-                group.create_task(sleep)
-        else:
-            await asyncio.gather(sleep)
+        async with asyncio.TaskGroup() as group:
+            group.create_task(sleep)
 
     with serving(app):
         for _ in range(2):  # the event loop goes on
@@ -193,7 +190,7 @@ def test_the_body_keeps_its_text(broker: Broker, app: disqo.App) -> None:
 
 def test_steps_go_into_a_new_body(broker: Broker, app: disqo.App) -> None:
     @app.task
-    def count(n: int) -> List[int]:
+    def count(n: int) -> list[int]:
         task = disqo.current_task()
         task.job.set_body(json.dumps({"steps": {}, "task": "count", "args": {"n": n + 1}}))
         first = task.step("first", lambda: n)
@@ -207,7 +204,7 @@ def test_steps_go_into_a_new_body(broker: Broker, app: disqo.App) -> None:
 
 def test_a_deploy_adds_removes_and_renames_steps(broker: Broker, app: disqo.App) -> None:
     @app.task
-    def t() -> List[str]:
+    def t() -> list[str]:
         return [disqo.current_task().step(name, lambda: "ran") for name in ("added", "b", "a", "renamed")]
 
     steps = {name: {"value": "saved"} for name in ("a", "removed", "b", "old name")}
@@ -239,7 +236,7 @@ def test_a_task_without_steps_ignores_them(broker: Broker, app: disqo.App, wire:
 
 
 def test_a_job_with_retry_0_cannot_have_steps(broker: Broker, app: disqo.App) -> None:
-    errors: List[Any] = []
+    errors: list[Any] = []
     app.task(name="t")(lambda: disqo.current_task().step("a", lambda: errors.append("it has run")))
     add(broker, '{"task": "t"}', "RETRY", 0)
     with serving(app, done=lambda job, seconds, error: errors.append(error)):
@@ -248,7 +245,7 @@ def test_a_job_with_retry_0_cannot_have_steps(broker: Broker, app: disqo.App) ->
 
 
 def test_a_step_after_the_end_of_its_task_is_refused(broker: Broker, app: disqo.App) -> None:
-    leaked: List[disqo.RunningTask] = []
+    leaked: list[disqo.RunningTask] = []
     leak = app.task(name="t")(lambda: leaked.append(disqo.current_task()) or 1)
     with serving(app):
         leak.enqueue().result(30)

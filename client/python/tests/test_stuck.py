@@ -4,7 +4,8 @@ import asyncio
 import logging
 import signal
 import threading
-from typing import Any, Iterator, List
+from collections.abc import Iterator
+from typing import Any
 
 import pytest
 from broker import Broker, until
@@ -21,7 +22,7 @@ class Hang:
     """A handler that ignores the cancellation if the body is "hang"."""
 
     def __init__(self) -> None:
-        self.started: List[bytes] = []
+        self.started: list[bytes] = []
         self.release = threading.Event()
 
     def __call__(self, job: disqo.Job) -> None:
@@ -49,7 +50,7 @@ def client(broker: Broker) -> Iterator[disqo.Client]:
 def test_a_job_past_its_limit_takes_no_second_handler(
         broker: Broker, client: disqo.Client, hang: Hang, caplog: pytest.LogCaptureFixture,
         monkeypatch: pytest.MonkeyPatch) -> None:
-    delays: List[int] = []
+    delays: list[int] = []
     monkeypatch.setattr("disqo._worker.endings.put_off", lambda *args: (delays.append(args[-1]), put_off(*args)))
     job = client.add("q", "hang", maxtries=2, keep=60)
     with working(client, "q", hang, handlers=2, time_limit=0.1) as worker:
@@ -132,7 +133,7 @@ def test_a_coroutine_that_another_holds_up_uses_no_try(broker: Broker, client: d
 
 
 def test_cancelling_interrupts_a_coroutine(client: disqo.Client, hang: Hang) -> None:
-    ends: List[Any] = []
+    ends: list[Any] = []
 
     async def handle(job: disqo.Job) -> None:
         hang(job)
@@ -148,7 +149,7 @@ def test_cancelling_interrupts_a_coroutine(client: disqo.Client, hang: Hang) -> 
 
 @pytest.mark.parametrize("stop_time, signals", [(0.5, [signal.SIGTERM]), (600, [signal.SIGINT, signal.SIGINT])])
 def test_a_stop_ends_and_uses_no_try(broker: Broker, client: disqo.Client, hang: Hang, stop_time: float,
-                                     signals: List[int], caplog: pytest.LogCaptureFixture) -> None:
+                                     signals: list[int], caplog: pytest.LogCaptureFixture) -> None:
     job = client.add("q", "hang")
     with working(client, "q", hang, stop_time=stop_time) as worker:
         until(lambda: hang.started, "the job runs")

@@ -3,9 +3,9 @@
 import os
 import subprocess
 import sys
+from collections.abc import Iterator
 from contextlib import contextmanager
 from pathlib import Path
-from typing import Iterator
 
 import pytest
 from broker import Broker
@@ -25,7 +25,7 @@ def send(order: int) -> int:
 
 
 @contextmanager
-def command(directory: Path, address: str, *words: str) -> "Iterator[subprocess.Popen[str]]":
+def command(directory: Path, address: str, *words: str) -> Iterator[subprocess.Popen[str]]:
     (directory / "mailer.py").write_text(SHOP.format(address=address))
     (directory / "broken.py").write_text("import not_installed")
     environment = {**os.environ, "PYTHONPATH": str(Path(disqo.__file__).parents[1])}

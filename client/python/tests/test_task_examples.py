@@ -3,17 +3,18 @@
 import asyncio
 import re
 import sys
+from collections.abc import Iterator
 from contextlib import contextmanager
 from contextvars import ContextVar
 from pathlib import Path
 from types import SimpleNamespace
-from typing import Any, Dict, Iterator
+from typing import Any
 
 import pytest
 from apps import serving
 from broker import Broker
 
-span: "ContextVar[str]" = ContextVar("span")
+span: ContextVar[str] = ContextVar("span")
 
 
 @contextmanager
@@ -34,7 +35,7 @@ def test_examples(broker: Broker, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setitem(sys.modules, "opentelemetry", OPENTELEMETRY)
     monkeypatch.setenv("DISQO_URL", f"disqo://{broker.address}")
     page = (Path(__file__).parents[1] / "TASKS.md").read_text()
-    names: Dict[str, Any] = {}
+    names: dict[str, Any] = {}
     for example in re.findall(r"```python\n(.*?)```", page, re.DOTALL):
         exec(example, names)
     traced = names["app"].task(name="traced")(lambda: span.get())

@@ -5,7 +5,9 @@ import gc
 import logging
 import threading
 import weakref
-from typing import Any, ContextManager, Iterator, List
+from collections.abc import Iterator
+from contextlib import AbstractContextManager
+from typing import Any
 
 import pytest
 from broker import Broker, until
@@ -23,8 +25,8 @@ def app(broker: Broker) -> Iterator[disqo.App]:
 
 
 @pytest.fixture
-def deaths(app: disqo.App) -> List[Any]:
-    found: List[Any] = []
+def deaths(app: disqo.App) -> list[Any]:
+    found: list[Any] = []
 
     @app.on_dead
     async def note(message: disqo.Message, error: BaseException) -> None:
@@ -33,7 +35,7 @@ def deaths(app: disqo.App) -> List[Any]:
     return found
 
 
-def running(app: disqo.App, **options: Any) -> ContextManager[disqo.Worker]:
+def running(app: disqo.App, **options: Any) -> AbstractContextManager[disqo.Worker]:
     return in_thread(app.worker(**options))
 
 
@@ -55,9 +57,9 @@ def test_retry_has_its_own_delay_and_uses_a_try(broker: Broker, app: disqo.App, 
     (ValueError(), {}, 1), (disqo.Retry(0), {}, 1), (disqo.Bury(), {}, 0), (disqo.Fail(), {}, 0),
     (disqo.Retry(7200), {"ttl": 3600}, 0), (disqo.Postpone(7200), {"ttl": 3600}, 0),
 ])
-def test_on_dead_runs_once(broker: Broker, app: disqo.App, deaths: List[Any], error: Exception, options: Any,
+def test_on_dead_runs_once(broker: Broker, app: disqo.App, deaths: list[Any], error: Exception, options: Any,
                            tries: int) -> None:
-    last: List[bool] = []
+    last: list[bool] = []
 
     @app.task(keep=60)
     def charge(order: int) -> None:
@@ -72,7 +74,7 @@ def test_on_dead_runs_once(broker: Broker, app: disqo.App, deaths: List[Any], er
     assert last == [False, True][:tries + 1]
 
 
-def test_on_dead_does_not_wait_for_a_stuck_task(app: disqo.App, deaths: List[Any]) -> None:
+def test_on_dead_does_not_wait_for_a_stuck_task(app: disqo.App, deaths: list[Any]) -> None:
     release = threading.Event()
     app.task(name="hang", timeout=0.1, maxtries=1)(lambda: release.wait(120)).enqueue()
     with running(app):
@@ -81,7 +83,7 @@ def test_on_dead_does_not_wait_for_a_stuck_task(app: disqo.App, deaths: List[Any
     assert deaths == [("hang", {}, TimeoutError, 0)]
 
 
-def test_on_dead_ignores_a_report_that_came_too_late(broker: Broker, app: disqo.App, deaths: List[Any]) -> None:
+def test_on_dead_ignores_a_report_that_came_too_late(broker: Broker, app: disqo.App, deaths: list[Any]) -> None:
     @app.task(maxtries=1)
     def cancelled() -> None:
         assert disqo.current_task().is_last_try()
@@ -95,7 +97,7 @@ def test_on_dead_ignores_a_report_that_came_too_late(broker: Broker, app: disqo.
 
 
 def test_on_dead_of_a_plain_worker(broker: Broker, caplog: pytest.LogCaptureFixture) -> None:
-    dead: List[bytes] = []
+    dead: list[bytes] = []
 
     def on_dead(job: disqo.Job, error: BaseException) -> None:
         dead.append(job.body)
@@ -109,7 +111,7 @@ def test_on_dead_of_a_plain_worker(broker: Broker, caplog: pytest.LogCaptureFixt
     assert caplog.text.count("on_dead has raised KeyError") == 2
 
 
-def test_capture_runs_on_dead(app: disqo.App, deaths: List[Any]) -> None:
+def test_capture_runs_on_dead(app: disqo.App, deaths: list[Any]) -> None:
     @app.task
     def charge() -> None:
         assert disqo.current_task().is_last_try()
@@ -137,7 +139,7 @@ class Image:
 
 @pytest.mark.parametrize("kind", ["plain", "async", "postponed", "cycle", "async cycle", "cycle in a cause"])
 def test_a_task_that_raises_frees_its_objects(app: disqo.App, monkeypatch: pytest.MonkeyPatch, kind: str) -> None:
-    images: List[Any] = []
+    images: list[Any] = []
 
     def load() -> None:
         image = Image()
@@ -195,7 +197,7 @@ def test_each_line_names_its_task_as_text(broker: Broker, app: disqo.App, caplog
 
 
 def test_hooks_run_around_the_tasks_and_on_their_loop(app: disqo.App) -> None:
-    events: List[Any] = []
+    events: list[Any] = []
 
     def note(name: str) -> Any:
         async def hook() -> None:

@@ -1,4 +1,7 @@
-"""Arguments, options and registration of tasks. None of this needs a broker."""
+"""Arguments, options and registration of tasks. None of this needs a broker.
+
+Programs write both Optional[X] and X | None, and both List[X] and list[X], so the cases have both.
+"""
 
 import enum
 import json
@@ -9,13 +12,12 @@ from dataclasses import dataclass, field
 from datetime import date, datetime, timedelta, timezone
 from decimal import Decimal
 from pathlib import Path
-from typing import (Any, Dict, List, Literal, NamedTuple, NewType, NoReturn, Optional, Set, Tuple, TypedDict,
-                    Union)
+from typing import (Annotated, Any, Dict, List, Literal, NamedTuple, NewType, NoReturn, NotRequired, Optional, Required,
+                    Set, Tuple, TypedDict, Union)
 from uuid import UUID
 
 import pytest
 import typing_extensions as extensions
-from typing_extensions import Annotated, NotRequired, Required
 
 import disqo
 from disqo.errors import UnreadableTask
@@ -82,6 +84,9 @@ CYCLE.append(CYCLE)
     ("Tree", Tree(Color.RED, [Tree(Color.RED)]), {"color": "red", "children": [{"color": "red", "children": []}]}),
     ("int | str", "7", "7"), (Literal["a", 1], 1, 1), (NewType("Id", int), 7, 7),
     (Literal[Color.RED], Color.RED, "red"), (extensions.Literal["a"], "a", "a"),
+    (dict[str, list[Color | None]], {"a": [Color.RED, None]}, {"a": ["red", None]}),
+    (Union[int, str, None], "a", "a"), (int | str | None, 1, 1), ("Optional[date]", DAY, "2027-01-02"),
+    (tuple[()], (), []),
     (List[Annotated[date, "due"]], [DAY], ["2027-01-02"]),
     (Tuple[int, date], (1, DAY), [1, "2027-01-02"]), (Tuple[Color, ...], (Color.RED,), ["red"]), (Tuple[()], (), []),
     (tuple, (1, "a"), [1, "a"]), (Tuple, (1,), [1]), ("dict[str, tuple[int, int]]", {"a": (1, 2)}, {"a": [1, 2]}),

@@ -2,10 +2,11 @@
 
 import asyncio
 import threading
+from collections.abc import Iterator
 from contextlib import suppress
 from contextvars import ContextVar
 from datetime import datetime, timedelta, timezone
-from typing import Any, Iterator, List
+from typing import Any
 
 import pytest
 from apps import app_at, reason, serving
@@ -38,7 +39,7 @@ def test_client_takes_timedelta(broker: Broker) -> None:
 @pytest.mark.parametrize("decode", [False, True])
 def test_outcomes(broker: Broker, decode: bool, caplog: pytest.LogCaptureFixture) -> None:
     app = app_at(broker, decode_responses=decode)
-    runs: List[str] = []
+    runs: list[str] = []
 
     @app.task(maxtries=1)
     async def act(how: str) -> str:
@@ -135,7 +136,7 @@ def test_each_task_has_its_own_time_limit(broker: Broker) -> None:
 def test_middleware_carries_a_context_and_sees_errors(broker: Broker, is_async: bool) -> None:
     app = app_at(broker)
     trace: ContextVar[str] = ContextVar("trace")
-    seen: List[Any] = []
+    seen: list[Any] = []
 
     @app.on_enqueue
     def inject(message: disqo.Message) -> Iterator[None]:
@@ -151,10 +152,10 @@ def test_middleware_carries_a_context_and_sees_errors(broker: Broker, is_async: 
             seen.append((message.task, message.args))
         trace.reset(token)
 
-    def divide(by: int) -> List[Any]:
+    def divide(by: int) -> list[Any]:
         return [1 // by, trace.get(), disqo.current_task().headers]
 
-    async def divide_later(by: int) -> List[Any]:
+    async def divide_later(by: int) -> list[Any]:
         await asyncio.sleep(0)
         return divide(by)
 

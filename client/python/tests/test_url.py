@@ -4,9 +4,10 @@ import subprocess
 import sys
 import traceback
 import uuid
+from collections.abc import Iterator
 from contextlib import ExitStack
 from pathlib import Path
-from typing import Any, Dict, Iterator, List, NamedTuple
+from typing import Any, NamedTuple
 from urllib.parse import quote
 
 import pytest
@@ -25,7 +26,7 @@ LOGIN = f"shop%40eu:{quote(PASSWORD, safe='+:')}@"
 class SecureBroker(Broker):
     """A node that can switch to TLS and logins. joincluster knows neither, so that happens after the join."""
 
-    _login: Dict[str, Any] = {}
+    _login: dict[str, Any] = {}
 
     def secure(self, certificate: str, key: str) -> None:
         self.stop()
@@ -43,7 +44,7 @@ class SecureBroker(Broker):
 
 
 class Secured(NamedTuple):
-    nodes: List[SecureBroker]
+    nodes: list[SecureBroker]
     ca: str
 
     def url(self, login: str = LOGIN, rest: str = "?") -> str:
@@ -73,7 +74,7 @@ def secured(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Secured]:
             node.stop()
 
 
-def addresses(client: disqo.Client) -> List[str]:
+def addresses(client: disqo.Client) -> list[str]:
     return [node.address for node in client._nodes._list]
 
 
@@ -105,7 +106,7 @@ def test_an_option_overrides_the_url(secured: Secured) -> None:
     ("disqo://a/", ["a:7711"]), ("a:1, b,", ["a:1", "b:7711"]), ("DISQO://[::1]:1,[::1]", ["::1:1", "::1:7711"]),
     ("disqos://u:p@a:1?spread=,disqos://u:p@b:2,disqos://c:", ["a:1", "b:2", "c:7711"]), ("", ["127.0.0.1:7711"]),
 ])
-def test_nodes_of_a_url(url: str, nodes: List[str], monkeypatch: pytest.MonkeyPatch) -> None:
+def test_nodes_of_a_url(url: str, nodes: list[str], monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setenv("DISQO_URL", url)
     assert addresses(disqo.Client(url)) == addresses(disqo.Client.from_env()) == nodes
     assert addresses(Connection(broker_url()).transport.disqo) == nodes

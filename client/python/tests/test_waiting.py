@@ -4,7 +4,6 @@ import os
 import signal
 from functools import partial
 from pathlib import Path
-from typing import List
 
 import pytest
 from broker import Broker, until
@@ -40,7 +39,7 @@ def test_steps_of_tasks_without_jobs_outlast_their_processes(shop: Site, broker:
 
 
 def test_steps_wait_with_their_job_and_outlast_the_worker(shop: Site, broker: Broker) -> None:
-    def carriers() -> List[bytes]:
+    def carriers() -> list[bytes]:
         return [job for job in job_ids(broker, "celery") if b"disqo_carried" in broker.show(job)[b"body"]]
 
     step = shop.tasks.late.si

@@ -1,7 +1,7 @@
 """A worker follows its batches in the background."""
 
 import threading
-from typing import Any, List
+from typing import Any
 
 import pytest
 from albums import Album
@@ -15,7 +15,7 @@ from disqo._tasks.batch_count import Count
 pytestmark = pytest.mark.usefixtures("quick_stop")
 
 
-class Deliveries(List[str]):
+class Deliveries(list[str]):
     """The ids of the batches that a worker has got. It is that worker's done."""
 
     def __call__(self, job: disqo.Job, *_: Any) -> None:
@@ -69,7 +69,7 @@ def test_quick_tasks_behind_slow_ones_are_counted(album: Album) -> None:
         until(lambda: album.state(batch)["done"] == 2, "both are counted")
 
 
-def test_each_task_has_its_turn_and_leads_to_its_neighbours(cluster: List[Broker]) -> None:
+def test_each_task_has_its_turn_and_leads_to_its_neighbours(cluster: list[Broker]) -> None:
     jobs = disqo.Client(cluster[0].address).add_many("q", ["x"] * 100, keep=60, replicate=1)
     ended = {jobs[37], *jobs[60:70]}
     cluster[0].run("ACKJOB", *ended)

@@ -5,10 +5,11 @@ import subprocess
 import sys
 import threading
 import time
-from contextlib import contextmanager
+from collections.abc import Callable, Iterator
+from contextlib import AbstractContextManager, contextmanager
 from functools import partial
 from pathlib import Path
-from typing import Any, Callable, ContextManager, Iterator, List
+from typing import Any
 
 import pytest
 from broker import Broker, free_port, join, until, with_short_lease
@@ -17,7 +18,7 @@ import disqo
 
 
 def working(client: disqo.Client, queues: Any, handle: Callable[[disqo.Job], object],
-            **options: Any) -> ContextManager[disqo.Worker]:
+            **options: Any) -> AbstractContextManager[disqo.Worker]:
     return in_thread(disqo.Worker(client, queues, handle, **options))
 
 
@@ -35,7 +36,7 @@ def in_thread(worker: disqo.Worker) -> Iterator[disqo.Worker]:
 
 
 @contextmanager
-def program(source: str, broker: Broker) -> "Iterator[subprocess.Popen[str]]":
+def program(source: str, broker: Broker) -> Iterator[subprocess.Popen[str]]:
     """Run a worker in a process. It is killed at the end, since Popen would wait for ever."""
     with subprocess.Popen([sys.executable, "-c", source, broker.address], text=True,
                           stdin=subprocess.PIPE, stdout=subprocess.PIPE) as process:
@@ -46,8 +47,8 @@ def program(source: str, broker: Broker) -> "Iterator[subprocess.Popen[str]]":
 
 
 def test_jobs_end_as_their_handler_does(broker: Broker) -> None:
-    done: List[bytes] = []
-    ends: List[Any] = []
+    done: list[bytes] = []
+    ends: list[Any] = []
 
     def handle(job: disqo.Job) -> None:
         if job.body == b"bad":
@@ -112,7 +113,7 @@ def test_more_jobs_than_handlers_stay_in_the_queue(broker: Broker) -> None:
 
 def test_long_job_runs_once(broker: Broker) -> None:
     def check(retry: int) -> None:
-        cancelled: List[bool] = []
+        cancelled: list[bool] = []
         with disqo.Client(broker.address) as client:
             client.add(f"q{retry}", "x", retry=retry)
             with working(client, f"q{retry}", lambda j: cancelled.append(j.cancelled.wait(2.5 * retry)), handlers=2):
@@ -200,7 +201,7 @@ def test_node_is_forgotten(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> N
             broker.kill()
 
 
-def test_failure_reaches_the_node_that_has_the_job(cluster: List[Broker]) -> None:
+def test_failure_reaches_the_node_that_has_the_job(cluster: list[Broker]) -> None:
     """The node that delivered the job is killed, and the next one does not know it."""
     first = cluster[0]
     with disqo.Client(first.address) as client:

@@ -1,6 +1,7 @@
 """Records what the package writes to its connections, and injects faults."""
 
-from typing import Any, Callable, List, Optional
+from collections.abc import Callable
+from typing import Any
 
 import pytest
 import redis
@@ -8,7 +9,7 @@ import redis
 from disqo._connections.connection import _Greeting
 from disqo._connections.node import Node
 
-Write = List[List[str]]  # commands, each with its words
+Write = list[list[str]]  # commands, each with its words
 
 _SETUP = ("CLIENT", "HELLO")
 
@@ -19,7 +20,7 @@ def _commands(data: bytes) -> Write:
     return [[word.partition("\r\n")[2] for word in command.split("\r\n$")[1:]] for command in commands]
 
 
-def names(write: Write) -> List[str]:
+def names(write: Write) -> list[str]:
     """Return the names of the commands in a write."""
     return [command[0] for command in write]
 
@@ -28,7 +29,7 @@ class Wire:
     """Each write is one round trip."""
 
     def __init__(self, monkeypatch: pytest.MonkeyPatch) -> None:
-        self.writes: List[Write] = []
+        self.writes: list[Write] = []
         self.before: Callable[[Write], object] = lambda _: None  # may wait, and so hold up a write
         self._monkeypatch = monkeypatch
 
@@ -40,17 +41,17 @@ class Wire:
 
         monkeypatch.setattr(_Greeting, "send_packed_command", record, raising=False)
 
-    def having(self, name: str) -> List[Write]:
+    def having(self, name: str) -> list[Write]:
         """Return the writes that have a command."""
         return [write for write in self.writes if name in names(write)]
 
-    def take(self) -> List[List[str]]:
+    def take(self) -> list[list[str]]:
         """Return the names of the commands in each write since the last call, except those that set up a connection."""
         writes = self.writes
         self.writes = []
         return [names(write) for write in writes if not all(name in _SETUP for name in names(write))]
 
-    def refuse(self, rule: Callable[[Any], Optional[str]]) -> None:
+    def refuse(self, rule: Callable[[Any], str | None]) -> None:
         """Let a command get the error that a rule returns for it. The node gets a PING in its place."""
         run = Node.run
         parser = redis.Connection()._parser

@@ -7,9 +7,10 @@ import subprocess
 import sys
 import urllib.error
 import urllib.request
+from collections.abc import Iterator
 from contextlib import contextmanager
 from pathlib import Path
-from typing import Any, Dict, Iterator, List, Tuple
+from typing import Any
 
 from broker import Broker, until
 
@@ -83,7 +84,7 @@ def crash() -> None:
 class Command:
     """A running command, with its output in a file."""
 
-    def __init__(self, process: "subprocess.Popen[bytes]", broker: Broker, directory: Path) -> None:
+    def __init__(self, process: subprocess.Popen[bytes], broker: Broker, directory: Path) -> None:
         self.process = process
         self._broker = broker
         self._directory = directory
@@ -94,7 +95,7 @@ class Command:
     def says(self, text: str, times: int = 1) -> None:
         until(lambda: self.output().count(text) >= times, f"it says {text!r}; see {self._directory}/output")
 
-    def pids(self, note: str) -> List[int]:
+    def pids(self, note: str) -> list[int]:
         """Wait for a note of a task, and return the processes that have made it."""
         return until(lambda: [int(pid) for pid in re.findall(rf"note: {note} (\d+)", self.output())], note)
 
@@ -109,7 +110,7 @@ class Command:
     def result(self, job: str) -> Any:
         return json.loads(self.outcome(job).result)
 
-    def get(self, path: str) -> Tuple[int, str]:
+    def get(self, path: str) -> tuple[int, str]:
         port = until(lambda: re.search(r"on port (\d+)", self.output()), "it serves HTTP")[1]
         opener = urllib.request.build_opener(urllib.request.ProxyHandler({}))
         try:
@@ -118,7 +119,7 @@ class Command:
         except urllib.error.HTTPError as e:
             return e.code, e.read().decode()
 
-    def metrics(self) -> Dict[str, float]:
+    def metrics(self) -> dict[str, float]:
         lines = [line.rpartition(" ") for line in self.get("/metrics")[1].splitlines() if not line.startswith("#")]
         return {name[len("disqo_worker_"):]: float(value) for name, _, value in lines}
 

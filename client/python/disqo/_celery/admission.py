@@ -6,7 +6,8 @@ runs a suspect alone: a task that may have killed a worker before. All of this r
 
 import functools
 import time
-from typing import Any, Callable, Optional, Sequence, Set
+from collections.abc import Callable, Sequence
+from typing import Any
 
 from .._kombu.held import Held
 from .._kombu.message import decode
@@ -47,7 +48,7 @@ class Admission:
         """Whether tasks may wait in the worker: no queue ends a job because its worker was lost."""
         return not self._consumer() or all(_ENDS_JOBS.isdisjoint(self._client.settings(queue)) for queue in queues)
 
-    def first_suspect(self, jobs: Sequence[Job]) -> Optional[Job]:
+    def first_suspect(self, jobs: Sequence[Job]) -> Job | None:
         """Return the first job that must run alone, or None."""
         if not self._consumer() or process.tasks_join():
             return None
@@ -80,7 +81,7 @@ class Admission:
         source = consumer.task_consumer if consumer else None
         return consumer if source and source.channel is self._channel else None
 
-    def _busy(self) -> Set[str]:
+    def _busy(self) -> set[str]:
         """Return the tags of the tasks that occupy the pool or wait for it."""
         requests = process.consumer().controller.state.requests.copy().values()
         return self._held.unfinished() | {request.message.delivery_tag for request in requests if _runs(request)}

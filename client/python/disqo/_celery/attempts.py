@@ -4,7 +4,7 @@ Celery counts the attempts in the message. A worker that replaces the body also 
 the next worker can tell a retry from a redelivery, and sees a KICK.
 """
 
-from typing import Any, Dict, NamedTuple
+from typing import Any, NamedTuple
 
 from .._kombu.message import seconds_until
 from .._worker.failures import show
@@ -24,23 +24,23 @@ class Counters(NamedTuple):
     redeliveries: int = 0  # of the current attempt
 
 
-def is_strict(settings: Dict[str, Any]) -> bool:
+def is_strict(settings: dict[str, Any]) -> bool:
     """Whether the settings of a queue only work if each task keeps its job, and its retries count."""
     return not _STRICT.isdisjoint(settings)
 
 
-def counters(properties: Dict[str, Any]) -> Counters:
+def counters(properties: dict[str, Any]) -> Counters:
     """Return the counters that are noted in a message."""
     noted = properties.get(_COUNTERS, {})
     return Counters(*(int(noted.get(name, 0)) for name in Counters._fields))
 
 
-def note(properties: Dict[str, Any], current: Counters) -> None:
+def note(properties: dict[str, Any], current: Counters) -> None:
     """Note counters in a message."""
     properties[_COUNTERS] = current._asdict()
 
 
-def update(client: Client, job: Job, message: Dict[str, Any]) -> None:
+def update(client: Client, job: Job, message: dict[str, Any]) -> None:
     """Correct the retries, the eta and the flag redelivered of a task."""
     headers, properties = message["headers"], message["properties"]
     if seconds_until(headers.get("eta")) > _EARLY and _was_delayed(client, job, properties):
@@ -58,6 +58,6 @@ def update(client: Client, job: Job, message: Dict[str, Any]) -> None:
     note(properties, current)
 
 
-def _was_delayed(client: Client, job: Job, properties: Dict[str, Any]) -> bool:
+def _was_delayed(client: Client, job: Job, properties: dict[str, Any]) -> bool:
     """Whether the broker was told to wait for the eta. If not, the worker must wait."""
     return _COUNTERS in properties or bool((show(client, job.delivery) or {}).get("delay"))

@@ -2,8 +2,9 @@
 
 import sys
 import traceback
+from collections.abc import Iterator
 from types import FrameType
-from typing import Any, Iterator, List, Optional, Tuple
+from typing import Any
 
 _TRACER = ("celery.app.trace", "trace_task")  # runs a task, and then sends its callbacks and the next step of its chain
 _RETRY = ("celery.app.task", "retry")
@@ -22,9 +23,9 @@ _CONTINUING = {
 }
 
 
-def _calls() -> Iterator[Tuple[Tuple[str, str], FrameType]]:
+def _calls() -> Iterator[tuple[tuple[str, str], FrameType]]:
     """Yield the module and function of each caller with its frame, from the innermost one to the task's tracer."""
-    frame: Optional[FrameType] = sys._getframe(1).f_back
+    frame: FrameType | None = sys._getframe(1).f_back
     while frame:
         name = (frame.f_globals.get("__name__", ""), frame.f_code.co_name)
         yield name, frame
@@ -79,7 +80,7 @@ def retry_can_give_up() -> bool:
     return any(name == _GIVING_UP for name, _ in _calls())
 
 
-def retry_call() -> Tuple[Any, Any]:
+def retry_call() -> tuple[Any, Any]:
     """Return the argument exc of retry(), and the signature that it sends."""
     return _retry_argument("exc"), _retry_argument("S")
 
@@ -99,6 +100,6 @@ def is_last_publish() -> bool:
     return False
 
 
-def chords() -> List[Any]:
+def chords() -> list[Any]:
     """Return the signatures that are being sent part by part, from the innermost one."""
     return [frame.f_locals["self"] for name, frame in _calls() if name == _CHORD]

@@ -5,7 +5,7 @@ they occupy no process, and outlast the worker.
 """
 
 import logging
-from typing import Any, Dict, List, NamedTuple, Optional
+from typing import Any, NamedTuple
 
 from kombu.utils.json import dumps
 
@@ -26,12 +26,12 @@ _RERUN_PAUSE = 5  # seconds until the task runs again, if the broker refuses the
 class Carried(NamedTuple):
     """What is left to do for a task that has ended."""
 
-    steps: List[Step]
-    failure: Optional[str]  # why the task has failed, or None
+    steps: list[Step]
+    failure: str | None  # why the task has failed, or None
     rounds: int  # how often the steps were refused since
 
 
-def carry(channel: Any, tag: str, message: Dict[str, Any], steps: List[Step], failure: Optional[str],
+def carry(channel: Any, tag: str, message: dict[str, Any], steps: list[Step], failure: str | None,
           rounds: int = 0) -> None:
     """Give the job of a task back with its steps. If the broker has no room for that, it comes again as it was."""
     properties = {**retries.unmarked(message["properties"]), CARRIED: Carried(steps, failure, rounds)}
@@ -49,7 +49,7 @@ def carry(channel: Any, tag: str, message: Dict[str, Any], steps: List[Step], fa
                        "BODY", dumps({**message, "properties": properties}), otherwise=unchanged)
 
 
-def take(message: Dict[str, Any]) -> Optional[Carried]:
+def take(message: dict[str, Any]) -> Carried | None:
     """Remove what a message carries, and return it."""
     if CARRIED not in message["properties"]:
         return None
@@ -57,9 +57,9 @@ def take(message: Dict[str, Any]) -> Optional[Carried]:
     return Carried([Step(*step) for step in steps], failure, int(rounds))
 
 
-def resume(channel: Any, tag: str, message: Dict[str, Any], carried: Carried) -> None:
+def resume(channel: Any, tag: str, message: dict[str, Any], carried: Carried) -> None:
     """Add the steps that a job carries, and end it. It goes back with those that must still wait."""
-    left: List[Step] = []
+    left: list[Step] = []
     refusing = set()
     for step in carried.steps:
         try:

@@ -4,7 +4,7 @@ If the broker then refuses a part, that task would poll for ever, and keep its p
 """
 
 import logging
-from typing import Any, Dict, Optional
+from typing import Any
 
 from ..client import Client
 from . import calls
@@ -15,19 +15,19 @@ log = logging.getLogger("disqo")
 _POLL = "_disqo_poll"  # the attribute of a chord with the id of its poll's job
 
 
-def is_poll(message: Dict[str, Any]) -> bool:
+def is_poll(message: dict[str, Any]) -> bool:
     """Whether a message is the poll of a chord."""
     return is_task(message) and message["headers"]["task"] == "celery.chord_unlock"
 
 
-def note(message: Dict[str, Any], job: Optional[str]) -> None:
+def note(message: dict[str, Any], job: str | None) -> None:
     """Remember the job of a message if it is the poll of the chord that is being sent."""
     if is_poll(message):
         for chord in calls.chords()[:1]:
             setattr(chord, _POLL, job)
 
 
-def abandon(client: Client, refused: Dict[str, Any]) -> None:
+def abandon(client: Client, refused: dict[str, Any]) -> None:
     """End the polls of the chords that cannot finish without a refused message."""
     note(refused, None)  # the same signature may have been sent before
     for chord in calls.chords():

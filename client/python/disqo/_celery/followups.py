@@ -8,7 +8,8 @@ import itertools
 import logging
 import math
 import time
-from typing import Any, Callable, Dict, Optional, TypeVar
+from collections.abc import Callable
+from typing import Any, TypeVar
 
 import redis
 from kombu.utils.json import dumps
@@ -27,7 +28,7 @@ _WAITING = "_disqo_waiting"  # the attribute of a request with the queues for wh
 _SENT = "_disqo_sent"  # the attribute of a request that counts how often it has sent each task
 
 
-def key(message: Dict[str, Any]) -> Optional[str]:
+def key(message: dict[str, Any]) -> str | None:
     """Return a UNIQUE key that is the same in each delivery of the running task, or None for new work."""
     request = tasks.running()
     if request is None or not tasks.is_task(message) or not calls.continues_work():
@@ -75,7 +76,7 @@ def _repeat(send: Callable[[], T], error: Exception) -> T:
     raise retries.Refused(str(error)) from error  # kombu does not repeat this one
 
 
-def add(channel: Any, step: Step) -> Optional[str]:
+def add(channel: Any, step: Step) -> str | None:
     """Add the job of a follow-up, and return its id. It is None if there is no room for it, and it is added later.
 
     A task must not wait for a paused queue, because other queues need its process. Nor must it wait for memory,

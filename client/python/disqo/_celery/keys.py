@@ -1,6 +1,6 @@
 """The key that an application gives to a task. kombu can be used without Celery, so nothing here imports it."""
 
-from typing import Any, Dict, List, NamedTuple, Optional, Union
+from typing import Any, NamedTuple
 
 from .._connections.keys import key_options
 from .._kombu.options import warn_once
@@ -16,13 +16,13 @@ _KEYING = "disqo_keying"  # the property of a message with its Keying
 class Keying(NamedTuple):
     """What has become of the key of a message."""
 
-    origin: Optional[str] = None  # the key of this task, or of the one that it continues
+    origin: str | None = None  # the key of this task, or of the one that it continues
     keeps_job: bool = False  # so that its retries keep the key, and end if the job is replaced or cancelled
     replaces: bool = False
-    words: Optional[List[Union[str, bytes, int]]] = None  # the options of ADDJOB
+    words: list[str | bytes | int] | None = None  # the options of ADDJOB
 
 
-def keying(properties: Dict[str, Any]) -> Keying:
+def keying(properties: dict[str, Any]) -> Keying:
     """Return what settle has noted in a message."""
     noted = properties.get(_KEYING)
     if not isinstance(noted, dict):
@@ -30,7 +30,7 @@ def keying(properties: Dict[str, Any]) -> Keying:
     return Keying(*(noted.get(name) for name in Keying._fields))  # type: ignore[arg-type]
 
 
-def settle(message: Dict[str, Any]) -> None:
+def settle(message: dict[str, Any]) -> None:
     """Decide which key the job of a message gets, and note that in the message.
 
     A router or an attribute gives its key to retries and to the steps of a chain too. These must neither be dropped as
@@ -52,7 +52,7 @@ def settle(message: Dict[str, Any]) -> None:
         properties[_KEYING] = new._asdict()
 
 
-def _wanted(message: Dict[str, Any]) -> Keying:
+def _wanted(message: dict[str, Any]) -> Keying:
     """Return what the options of apply_async or of a route ask for, or else the attributes of the task."""
     properties = message["properties"]
     key = _option(message, _UNIQUE)
@@ -72,7 +72,7 @@ def _wanted(message: Dict[str, Any]) -> Keying:
     return Keying(key, keeps_job=True, replaces=bool(replace), words=words)
 
 
-def _option(message: Dict[str, Any], name: str) -> Any:
+def _option(message: dict[str, Any], name: str) -> Any:
     given = message["properties"].get(name)
     if given is None and tasks.is_task(message):
         return tasks.declared(message["headers"]["task"], name)

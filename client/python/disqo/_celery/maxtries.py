@@ -6,7 +6,8 @@ kombu can be used without Celery, so Celery is imported only in a process that i
 import functools
 import logging
 import sys
-from typing import Any, Callable, NamedTuple, Optional
+from collections.abc import Callable
+from typing import Any, NamedTuple
 
 from .._worker.failures import show
 from ..client import Client
@@ -25,7 +26,7 @@ class Exhausted(Exception):
     """Stops a retry that is being published. Its arguments are the exc and the signature of that retry."""
 
 
-def reached(client: Client, queue: str, delivery: str, tries: int) -> Optional[Limit]:
+def reached(client: Client, queue: str, delivery: str, tries: int) -> Limit | None:
     """Return the limit that ends a job if this delivery fails after so many earlier ones, or None."""
     job = show(client, delivery)
     most = job["max-tries"] if job else client.settings(queue).get("maxtries", 0)

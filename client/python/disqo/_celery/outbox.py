@@ -10,7 +10,7 @@ import socket
 import threading
 import time
 from collections import deque
-from typing import Any, Deque, Dict, List, NamedTuple, Tuple
+from typing import Any, NamedTuple
 
 from kombu.utils.json import dumps, loads
 
@@ -29,7 +29,7 @@ class Step(NamedTuple):
     """A message that continues accepted work."""
 
     queue: str
-    message: Dict[str, Any]
+    message: dict[str, Any]
     key: str
 
     def add(self, channel: Any) -> str:
@@ -47,7 +47,7 @@ class _Outbox:
 
     def __init__(self) -> None:
         self._changed = threading.Condition()
-        self._lanes: Dict[str, Deque[Tuple[Any, Step, bool]]] = {}  # a thread runs while there are any
+        self._lanes: dict[str, deque[tuple[Any, Step, bool]]] = {}  # a thread runs while there are any
         self._size = 0
 
     def put(self, channel: Any, step: Step, delays_stop: bool) -> None:
@@ -89,9 +89,9 @@ def _is_over(channel: Any, step: Step, delays_stop: bool) -> bool:
     return True
 
 
-_outboxes: Dict[int, _Outbox] = {}  # by process id, so that a child starts with none
-_receivers: Dict[int, threading.Thread] = {}  # the same
-_pipe: List[socket.socket] = []  # the end of the main process, and that of the pool
+_outboxes: dict[int, _Outbox] = {}  # by process id, so that a child starts with none
+_receivers: dict[int, threading.Thread] = {}  # the same
+_pipe: list[socket.socket] = []  # the end of the main process, and that of the pool
 
 
 def put(channel: Any, step: Step, delays_stop: bool) -> None:

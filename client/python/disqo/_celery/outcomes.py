@@ -8,7 +8,8 @@ import functools
 import inspect
 import logging
 import weakref
-from typing import Any, Callable, Dict, List, Optional
+from collections.abc import Callable
+from typing import Any
 
 from celery import Task
 from celery.exceptions import Ignore, Reject, Retry, TaskRevokedError, Terminated, TimeLimitExceeded, WorkerLostError
@@ -72,7 +73,7 @@ def _cannot_run(task: Any, pool: Any) -> bool:
     return is_async and type(pool).__module__.startswith("celery.") and task.__class__.__call__ is Task.__call__
 
 
-def _defers_early_ack(channel: Any, settings: Dict[str, Any]) -> bool:
+def _defers_early_ack(channel: Any, settings: dict[str, Any]) -> bool:
     """Whether the tasks of a queue keep their jobs even without acks_late."""
     if attempts.is_strict(settings):
         return True
@@ -83,7 +84,7 @@ def _defers_early_ack(channel: Any, settings: Dict[str, Any]) -> bool:
 class _Delivery:
     """One delivery of a task. Celery may report several ends of it, of which Held sends only the first."""
 
-    def __init__(self, request: Any, queue: str, settings: Dict[str, Any], prefetches: bool) -> None:
+    def __init__(self, request: Any, queue: str, settings: dict[str, Any], prefetches: bool) -> None:
         self._request = request
         self._queue = queue
         self._settings = settings
@@ -91,7 +92,7 @@ class _Delivery:
         self._channel = request.message.channel
         self._held: Held = self._channel.qos
         self._tag: str = request.message.delivery_tag
-        self._properties: Dict[str, Any] = request.message.properties
+        self._properties: dict[str, Any] = request.message.properties
         self._error: Any = None  # what the task has raised
         self._info: Any = None  # the ExceptionInfo of that error, if there is one
 
@@ -172,7 +173,7 @@ class _Delivery:
         else:
             self._held.finish(self._tag, *_acknowledgement(failure))
 
-    def _wait_with_job(self, steps: List[Step], has_ended: bool) -> bool:
+    def _wait_with_job(self, steps: list[Step], has_ended: bool) -> bool:
         """Take care of the steps that the task has left. Return whether its job waits with them in the broker."""
         can_go_back = self._held.queue_of(self._tag) is not None and repeats(self._tag)
         if can_go_back and isinstance(self._error, (WorkerLostError, TimeLimitExceeded)):
@@ -201,7 +202,7 @@ class _Delivery:
             return self._info is not None and not isinstance(self._error.reason, BaseException)
         return isinstance(get_pickled_exception(self._error), tuple(self._request.task.throws))
 
-    def _end_last_try(self, attempt: Attempt, limit: Limit, failure: Optional[str]) -> None:
+    def _end_last_try(self, attempt: Attempt, limit: Limit, failure: str | None) -> None:
         """End a task whose retry is beyond MAXTRIES. The dead job keeps that retry for KICK."""
         warn_once(f"MAXTRIES {limit.tries} of queue {self._queue} ends tasks that have retries left. "
                   "Set MAXTRIES above max_retries")
@@ -218,7 +219,7 @@ class _Delivery:
         else:
             self._held.finish(self._tag, *burial)
 
-    def _failure(self) -> Optional[str]:
+    def _failure(self) -> str | None:
         """Return why the task has failed, or None. A revoked task says nothing about the health of its queue."""
         error = self._error.exc if isinstance(self._error, Retry) else self._error
         if error is None or isinstance(error, (Ignore, Terminated)) or self._request._already_revoked:
@@ -243,7 +244,7 @@ class _Delivery:
         seconds = lifetime.delay(_delay(attempt))
         return ("DELAY", seconds, "TTL", lifetime.ttl(seconds))
 
-    def _set_priority(self, message: Dict[str, Any]) -> Any:
+    def _set_priority(self, message: dict[str, Any]) -> Any:
         priority = self._channel._priority(message)
         if "ordered" in self._settings or priority == self._channel._priority({"properties": self._properties}):
             return None
@@ -270,7 +271,7 @@ class _Delivery:
                   exc_info=refusal)
         return ("NACK", "DELAY", seconds, "REASON", shorten(f"its retry was refused: {refusal}"))
 
-    def _requeue(self, failure: Optional[str]) -> None:
+    def _requeue(self, failure: str | None) -> None:
         """Let the same attempt come again: at once the first time, and then after pauses."""
         if failure is None:  # the worker has cancelled the task
             self._held.give_back(self._tag)
@@ -291,7 +292,7 @@ class _Delivery:
         else:
             self._held.finish(self._tag, *unchanged)
 
-    def _limit_of_requeue(self) -> Optional[Limit]:
+    def _limit_of_requeue(self) -> Limit | None:
         """Return the limit that ends a task which Celery requeues without marking it as failed."""
         rejected = isinstance(self._error, Reject) and self._has_cause()
         if not rejected and not isinstance(self._error, WorkerLostError):
@@ -325,7 +326,7 @@ def _delay(attempt: Attempt) -> int:
     return min(max(0, round(seconds_until(attempt.message["headers"].get("eta")))), SECONDS_MAX - 1)
 
 
-def _acknowledgement(failure: Optional[str]) -> Command:
+def _acknowledgement(failure: str | None) -> Command:
     return ["ACKJOB", "FAILED", shorten(failure)] if failure else ["ACKJOB"]
 
 

@@ -5,9 +5,9 @@ import mmap
 import os
 import struct
 import time
-from typing import Any, Dict
+from typing import Any
 
-_consumers: Dict[int, Any] = {}  # by process id, so that a child has none
+_consumers: dict[int, Any] = {}  # by process id, so that a child has none
 _GRACE_TIME = 10.0  # seconds for which a stopping worker still waits for the broker
 _TIME = struct.Struct("d")
 _stop_time = mmap.mmap(-1, _TIME.size)  # time.monotonic(), or 0. The pool's processes inherit this shared memory.

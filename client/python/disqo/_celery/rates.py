@@ -5,7 +5,7 @@ Such a task must not count as work of the pool. Where a lost worker would cost i
 
 import time
 from dataclasses import dataclass
-from typing import Any, Dict
+from typing import Any
 
 from .._kombu.held import Held
 from .._kombu.message import seconds_until
@@ -30,9 +30,9 @@ class Rates:
     """Follows the token buckets of a worker, each of which has room for one token. The thread that fetches uses it."""
 
     def __init__(self) -> None:
-        self._turns: Dict[str, _Turns] = {}
+        self._turns: dict[str, _Turns] = {}
 
-    def admit(self, held: Held, job: Job, message: Dict[str, Any], may_wait: bool) -> bool:
+    def admit(self, held: Held, job: Job, message: dict[str, Any], may_wait: bool) -> bool:
         """Return whether the worker gets a task. If not, its job has gone back until about its turn."""
         consumer = process.consumer()
         if not consumer or consumer.disable_rate_limits or not tasks.is_task(message):

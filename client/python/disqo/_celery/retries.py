@@ -12,7 +12,7 @@ import contextlib
 import functools
 import os
 import tempfile
-from typing import Any, Dict, List, NamedTuple, Optional
+from typing import Any, NamedTuple
 from uuid import UUID, uuid4
 
 from kombu.exceptions import OperationalError
@@ -55,24 +55,24 @@ def refusal(reply: Exception) -> Refused:
 class Attempt(NamedTuple):
     """The next attempt of a task."""
 
-    message: Dict[str, Any]
-    error: Optional[str]  # None if the task only waits
+    message: dict[str, Any]
+    error: str | None  # None if the task only waits
     bounded: bool  # whether it may block an ORDERED group while it waits
-    limit: Optional[Limit] = None  # if there is one, the attempt runs only after KICK
+    limit: Limit | None = None  # if there is one, the attempt runs only after KICK
     given_up: bool = False  # whether retry() has told the task so
 
 
-def expect(properties: Dict[str, Any], queue: str) -> None:
+def expect(properties: dict[str, Any], queue: str) -> None:
     """Let a delivered task hand over its retry, if that goes to the same queue."""
     properties[_KEPT] = [queue, uuid4().hex]
 
 
-def unmarked(properties: Dict[str, Any]) -> Dict[str, Any]:
+def unmarked(properties: dict[str, Any]) -> dict[str, Any]:
     """Return the properties without what expect has added, which is valid for only one delivery."""
     return {name: value for name, value in properties.items() if name != _KEPT}
 
 
-def hand_over(client: Client, prefix: str, queue: str, message: Dict[str, Any]) -> bool:
+def hand_over(client: Client, prefix: str, queue: str, message: dict[str, Any]) -> bool:
     """Leave a message to the main process if it can become the body of the running task's job.
 
     It raises Exhausted if the job has no try left for that retry.
@@ -109,7 +109,7 @@ def _write(name: str, text: str) -> bool:
     return True
 
 
-def take(properties: Dict[str, Any]) -> Optional[Attempt]:
+def take(properties: dict[str, Any]) -> Attempt | None:
     """Return the retry that a task has handed over, once. If the file is incomplete, hand_over has not succeeded."""
     with contextlib.suppress(FileNotFoundError, ValueError):
         with open(_path(properties[_KEPT][1]), encoding="utf-8") as file:
@@ -125,7 +125,7 @@ def keeps_job() -> bool:
     return request is not None and _KEPT in request.properties
 
 
-def path_of(properties: Dict[str, Any]) -> Optional[str]:
+def path_of(properties: dict[str, Any]) -> str | None:
     """Return how the names of a delivery's files begin, or None if its task does not keep its job."""
     return _path(properties[_KEPT][1]) if _KEPT in properties else None
 
@@ -146,7 +146,7 @@ def set_unsent(unsent: bool) -> bool:
     return True
 
 
-def take_unsent(properties: Dict[str, Any]) -> bool:
+def take_unsent(properties: dict[str, Any]) -> bool:
     """Return whether a task was still waiting to send its next step, once."""
     try:
         os.unlink(_path(properties[_KEPT][1]) + _UNSENT)
@@ -167,7 +167,7 @@ def leave_step(step: str) -> bool:
     return True
 
 
-def take_steps(properties: Dict[str, Any]) -> List[Any]:
+def take_steps(properties: dict[str, Any]) -> list[Any]:
     """Return the steps that a task has left, once. If a line is incomplete, leave_step has not succeeded."""
     steps = []
     with contextlib.suppress(FileNotFoundError), open(_path(properties[_KEPT][1]) + _STEPS, encoding="utf-8") as file:

@@ -9,11 +9,12 @@ import logging
 import os
 import threading
 import time
-from typing import Any, Dict, Iterator
+from collections.abc import Iterator
+from typing import Any
 
+from .._connections.replies import fields
 from .._kombu.message import decode
 from .._kombu.options import warn_once
-from .._connections.replies import fields
 from ..client import Client
 from ..errors import DisqoError, temporary
 from . import carrier, tasks
@@ -27,7 +28,7 @@ _REST_FACTOR = 50  # the pause after a search is so many times as long as the se
 _REST_MAX = 1800.0  # seconds; well below the three hours of Celery's memory
 _PAGE = 500
 
-_stops: Dict[int, threading.Event] = {}  # by process id
+_stops: dict[int, threading.Event] = {}  # by process id
 
 
 def start(consumer: Any) -> None:
@@ -82,7 +83,7 @@ def _search(consumer: Any, transport: Any, queue: str, stopped: threading.Event)
             transport.inbox.put(functools.partial(_announce, consumer, job["body"]))
 
 
-def _delayed(client: Client, queue: str, stopped: threading.Event) -> Iterator[Dict[str, Any]]:
+def _delayed(client: Client, queue: str, stopped: threading.Event) -> Iterator[dict[str, Any]]:
     cursor = b"0"
     while not stopped.is_set():
         # A third element names the nodes that are down. A later search finds the jobs that only they have.

@@ -9,7 +9,7 @@ import functools
 import os
 import threading
 import time
-from typing import Any, Dict, Optional, Set, Tuple, Union
+from typing import Any
 
 from .._kombu.held import Held
 from .._kombu.options import warn_once
@@ -27,7 +27,7 @@ _LOST = ".lost"  # the suffix of an empty file
 _private = functools.partial(os.open, mode=0o600)
 
 
-def progress(text: Union[str, bytes]) -> None:
+def progress(text: str | bytes) -> None:
     """Say how far the running task is, in up to 512 bytes. It does not wait, and does nothing outside a worker."""
     encoded = encode(text)
     path = _own_path("progress")
@@ -50,7 +50,7 @@ def raise_if_cancelled() -> None:
         raise Ignore(CANCELLED)
 
 
-def _own_path(function: str) -> Optional[str]:
+def _own_path(function: str) -> str | None:
     request = tasks.running()
     path = retries.path_of(request.properties) if request else None
     if request and path is None:
@@ -63,8 +63,8 @@ class _Watcher:
 
     def __init__(self) -> None:
         self._lock = threading.Lock()
-        self._tasks: Dict[str, Tuple[Held, str]] = {}  # the channel and the tag, by the path of the files
-        self._lost: Set[str] = set()  # the paths that have the empty file
+        self._tasks: dict[str, tuple[Held, str]] = {}  # the channel and the tag, by the path of the files
+        self._lost: set[str] = set()  # the paths that have the empty file
         self._polling = False
 
     def add(self, path: str, held: Held, tag: str) -> None:
@@ -108,7 +108,7 @@ class _Watcher:
                 os.unlink(path + _LOST)
 
 
-def _take_text(path: str) -> Optional[bytes]:
+def _take_text(path: str) -> bytes | None:
     try:
         os.replace(path + _TEXT, path + _READING)  # a text that comes meanwhile must not be deleted
         with open(path + _READING, "rb") as file:
@@ -118,17 +118,17 @@ def _take_text(path: str) -> Optional[bytes]:
         return None
 
 
-_watchers: Dict[int, _Watcher] = {}  # by process id, so that a child starts with none
+_watchers: dict[int, _Watcher] = {}  # by process id, so that a child starts with none
 
 
-def watch(held: Held, tag: str, properties: Dict[str, Any]) -> None:
+def watch(held: Held, tag: str, properties: dict[str, Any]) -> None:
     """Serve a task that goes to the pool, if it keeps its job."""
     path = retries.path_of(properties)
     if path is not None:
         _watcher().add(path, held, tag)
 
 
-def unwatch(properties: Dict[str, Any]) -> None:
+def unwatch(properties: dict[str, Any]) -> None:
     """Stop serving a task, and remove its files."""
     path = retries.path_of(properties)
     if path is not None:

@@ -4,13 +4,13 @@ kombu can be used without Celery, so nothing here imports it.
 """
 
 import sys
-from typing import Any, Dict
+from typing import Any
 
 from .._kombu.message import GROUP
 from ..errors import InvalidType
 
 
-def is_task(message: Dict[str, Any]) -> bool:
+def is_task(message: dict[str, Any]) -> bool:
     """Whether a message is a task in Celery's protocol 2."""
     headers = message.get("headers")
     return isinstance(headers, dict) and "task" in headers and "id" in headers
@@ -23,7 +23,7 @@ def running() -> Any:
     return task.request if task and getattr(task.request, "properties", None) else None
 
 
-def is_retry(message: Dict[str, Any]) -> bool:
+def is_retry(message: dict[str, Any]) -> bool:
     """Whether a message is the retry of the running task. A replacement has the same id, but counts anew."""
     request = running() if is_task(message) else None
     if request is None or message["headers"]["id"] != request.id:
@@ -31,7 +31,7 @@ def is_retry(message: Dict[str, Any]) -> bool:
     return bool((message["headers"].get("retries") or 0) > request.retries)
 
 
-def set_group(message: Dict[str, Any]) -> None:
+def set_group(message: dict[str, Any]) -> None:
     """Complete the group of a task that is being published.
 
     Celery passes on no properties, so a retry or the next task of a chain would lose its group. The

@@ -5,9 +5,10 @@ kombu can be used without Celery, so Celery is imported only in a process that i
 
 import functools
 import sys
+from collections.abc import Iterator
 from contextvars import ContextVar
 from operator import attrgetter
-from typing import Any, Dict, Iterator, List
+from typing import Any
 from uuid import uuid4
 
 from .._connections.replies import fields
@@ -66,9 +67,9 @@ def _on_ready(sender: Any, **_: Any) -> None:
         consumer.on_decode_error = functools.partial(on_decode_error, consumer.on_decode_error)
 
 
-def _scheduled(state: Any, **kwargs: Any) -> List[Dict[str, Any]]:
+def _scheduled(state: Any, **kwargs: Any) -> list[dict[str, Any]]:
     """List of currently scheduled ETA/countdown tasks."""
-    tasks: List[Dict[str, Any]] = sys.modules["celery.worker.control"].scheduled(state, **kwargs)
+    tasks: list[dict[str, Any]] = sys.modules["celery.worker.control"].scheduled(state, **kwargs)
     consumer = state.consumer.task_consumer
     transport = consumer.channel.connection if consumer else None
     if transport is None or transport.driver_name != "disqo":

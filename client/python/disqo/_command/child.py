@@ -9,7 +9,6 @@ import socket
 import sys
 import time
 from contextlib import ExitStack, suppress
-from typing import List, Optional
 
 from .._worker.watch import Status
 from .culprits import Culprits
@@ -21,7 +20,7 @@ _READ_SIZE = 1 << 16
 class Child:
     """Starts a process in a session of its own. So Ctrl-C reaches only the supervisor, and kill() ends its children."""
 
-    def __init__(self, command: List[str], culprits: Culprits) -> None:
+    def __init__(self, command: list[str], culprits: Culprits) -> None:
         with ExitStack() as kept, ExitStack() as passed:
             self.socket, theirs = socket.socketpair()
             kept.enter_context(self.socket)
@@ -38,7 +37,7 @@ class Child:
         self.socket.setblocking(False)
         self.is_connected = True
         self.born = time.monotonic()
-        self.ready_at: Optional[float] = None  # when it began to take jobs
+        self.ready_at: float | None = None  # when it began to take jobs
         self.report = Report()  # the latest one
         self.silence = 0.0  # seconds since then, counted only while the supervisor runs
         self.leaves = ""  # why it is replaced; then it no longer counts for --processes
@@ -46,7 +45,7 @@ class Child:
         self.is_killed = False
         self._received = b""
 
-    def read(self) -> List[Report]:
+    def read(self) -> list[Report]:
         """Return the reports that have arrived."""
         while self.is_connected:
             try:

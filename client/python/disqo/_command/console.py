@@ -4,7 +4,7 @@ import argparse
 import logging
 import signal
 import sys
-from typing import Iterator, Optional
+from collections.abc import Iterator
 
 from .._worker.job_log import keep_enabled, log
 
@@ -22,7 +22,7 @@ def set_up_logging(args: argparse.Namespace, names_process: bool) -> None:
         log.setLevel(logging.INFO)
 
 
-def say_failure(text: str, error: Optional[BaseException] = None) -> None:
+def say_failure(text: str, error: BaseException | None = None) -> None:
     """Log why the worker exits. Print that too if the application's logging does not reach the console."""
     keep_enabled()
     log.error("%s", text, exc_info=error)
@@ -33,7 +33,7 @@ def say_failure(text: str, error: Optional[BaseException] = None) -> None:
 
 
 def _handlers() -> Iterator[logging.Handler]:
-    logger: Optional[logging.Logger] = log
+    logger: logging.Logger | None = log
     while logger:
         yield from logger.handlers
         logger = logger.parent if logger.propagate else None

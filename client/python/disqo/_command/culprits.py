@@ -3,8 +3,8 @@
 import os
 import tempfile
 import zlib
+from collections.abc import Iterator
 from contextlib import contextmanager
-from typing import Iterator
 
 _SLOTS = 1024  # two jobs may share one. Then the first is forgotten, and runs once more.
 _ID_SIZE = 40

@@ -3,18 +3,17 @@
 import argparse
 import math
 import re
-from typing import List, Tuple
 
 from .console import UsageError
 
 _LEVELS = ["DEBUG", "INFO", "WARNING", "ERROR"]
 
 
-def _names(text: str) -> List[str]:
+def _names(text: str) -> list[str]:
     return [name.strip() for name in text.split(",")]
 
 
-def _address(text: str) -> Tuple[str, int]:
+def _address(text: str) -> tuple[str, int]:
     host, colon, port = text.rpartition(":")
     if not colon or not port.isdecimal() or int(port) > 65535:
         raise argparse.ArgumentTypeError(f"give host:port, or :8000 for all addresses, not {text}")

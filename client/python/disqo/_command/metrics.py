@@ -3,7 +3,8 @@
 import bisect
 import itertools
 import threading
-from typing import Any, Dict, Iterable, Iterator, List, Sequence, Tuple
+from collections.abc import Iterable, Iterator, Sequence
+from typing import Any
 
 from .._worker.endings import OUTCOMES
 from .._worker.watch import Status
@@ -14,10 +15,10 @@ _BOUNDS = (0.005, 0.025, 0.1, 0.5, 1, 5, 30, 120, 600, 3600)  # seconds
 _FIRST_BUCKET = len(OUTCOMES)
 _ROW_SIZE = _FIRST_BUCKET + len(_BOUNDS) + 2
 
-Rows = List[Tuple[str, str, List[float]]]
+Rows = list[tuple[str, str, list[float]]]
 """Each with its queue and task. They can travel as JSON."""
 
-Sample = Tuple[str, Dict[str, str], float]
+Sample = tuple[str, dict[str, str], float]
 """The suffix of a metric's name, the labels, and the value."""
 
 
@@ -26,7 +27,7 @@ class Tally:
 
     def __init__(self) -> None:
         self._lock = threading.Lock()
-        self._rows: Dict[Tuple[str, str], List[float]] = {}
+        self._rows: dict[tuple[str, str], list[float]] = {}
 
     def add(self, queue: str, task: str, outcome: str, seconds: float) -> None:
         """Count one run."""
@@ -43,7 +44,7 @@ class Tally:
                 row = self._row(queue, task)
                 row[:] = [a + b for a, b in zip(row, more)]
 
-    def _row(self, queue: str, task: str) -> List[float]:
+    def _row(self, queue: str, task: str) -> list[float]:
         return self._rows.get((queue, task)) or self._rows.setdefault((queue, task), [0] * _ROW_SIZE)
 
     def rows(self) -> Rows:

@@ -4,10 +4,11 @@ import json
 import socket
 import socketserver
 import threading
+from collections.abc import Callable, Iterator
 from contextlib import contextmanager, suppress
 from http import HTTPStatus
 from http.server import BaseHTTPRequestHandler
-from typing import Any, Callable, Dict, Iterator, List, Optional, Tuple
+from typing import Any
 
 from .._worker.job_log import log
 from .._worker.watch import Status
@@ -26,7 +27,7 @@ class _Server(socketserver.ThreadingTCPServer):
     def __init__(self, host: str, port: int, status: Callable[[], Status], metrics: Callable[[], str]) -> None:
         self.status = status
         self.metrics = metrics
-        self._connections: List[socket.socket] = []
+        self._connections: list[socket.socket] = []
         super().__init__((host, port), _Request, bind_and_activate=False)
         self.socket.close()
         is_dual = not host and socket.has_dualstack_ipv6()
@@ -76,13 +77,13 @@ class _Request(BaseHTTPRequestHandler):
         """Probes would fill the log."""
 
 
-def _health(status: Status) -> Dict[str, object]:
+def _health(status: Status) -> dict[str, object]:
     health = {"healthy": not status.error, "handlers": status.handlers, "busy": len(status.busy), "stuck": status.stuck}
     return {**health, "error": status.error} if status.error else health
 
 
 @contextmanager
-def serving(address: Optional[Tuple[str, int]], status: Callable[[], Status],
+def serving(address: tuple[str, int] | None, status: Callable[[], Status],
             metrics: Callable[[], str]) -> Iterator[None]:
     """Serve from other threads, unless address is None. The error is a UsageError if it cannot be used."""
     if address is None:

@@ -7,15 +7,15 @@ import sys
 import sysconfig
 import time
 import traceback
+from collections.abc import Iterable, Iterator
 from contextlib import suppress
-from typing import Dict, Iterable, Iterator, List, Optional, Set, Tuple
 
 _POLL_TIME = 0.3  # seconds between two scans, at least
 _IDLE_SHARE = 10  # a scan of a large tree is followed by a pause that is so many times as long
 _SKIPPED = ("__pycache__", "node_modules", "site-packages")
 
 
-def own_files(error: Optional[BaseException] = None) -> List[str]:
+def own_files(error: BaseException | None = None) -> list[str]:
     """Return the files of the modules that are loaded, or have failed to load, except for installed packages."""
     files = [_file_of(module) for module in sys.modules.copy().values()]
     if error is not None:
@@ -37,7 +37,7 @@ class Sources:
     """The Python files below the working directory, and further ones that a worker has named."""
 
     def __init__(self) -> None:
-        self._named: Set[str] = set()
+        self._named: set[str] = set()
         self._stamps = self._scan()
         self._scan_at = 0.0
 
@@ -48,7 +48,7 @@ class Sources:
             with suppress(OSError):
                 self._stamps.setdefault(file, _stamp(file))
 
-    def changed(self) -> Optional[str]:
+    def changed(self) -> str | None:
         """Return a file that was changed, added or removed since the last scan, or None. It scans only when due."""
         start = time.monotonic()
         if start < self._scan_at:
@@ -62,7 +62,7 @@ class Sources:
                 os.remove(importlib.util.cache_from_source(file))
         return files[0] if files else None
 
-    def _scan(self) -> Dict[str, Tuple[int, int]]:
+    def _scan(self) -> dict[str, tuple[int, int]]:
         stamps = {}
         for file in {*_files_below(os.getcwd()), *self._named}:
             with suppress(OSError):
@@ -70,7 +70,7 @@ class Sources:
         return stamps
 
 
-def _stamp(file: str) -> Tuple[int, int]:
+def _stamp(file: str) -> tuple[int, int]:
     stat = os.stat(file)
     return stat.st_mtime_ns, stat.st_size
 

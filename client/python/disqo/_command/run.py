@@ -6,7 +6,6 @@ import sys
 import threading
 import time
 from contextlib import suppress
-from typing import Optional
 
 from .._tasks.worker import TaskWorker
 from .._worker.job_log import listing, log, printable
@@ -24,7 +23,7 @@ _TICK_TIME = 0.1  # seconds
 _FAREWELL_TIME = 1.0  # for the log and the output of a process that is ended by force
 
 
-def run_worker(app: App, args: argparse.Namespace, link: Optional[Link], exits: bool) -> int:
+def run_worker(app: App, args: argparse.Namespace, link: Link | None, exits: bool) -> int:
     """Return the exit status.
 
     link leads to the supervisor, if there is one. exits says that the process ends next, if need be by force.

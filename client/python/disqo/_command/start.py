@@ -2,7 +2,7 @@
 
 import argparse
 import sys
-from typing import Callable, List
+from collections.abc import Callable
 
 from ..app import App
 from .flags import check_flags, wants_supervisor
@@ -19,16 +19,9 @@ def start_worker(args: argparse.Namespace, load: Callable[[], App], exits: bool)
     check_flags(args)
     link = Link.inherited(args)
     if link is None and wants_supervisor(args):
-        return supervise(_own_command(), args)
+        return supervise([sys.executable, *sys.orig_argv[1:]], args)
     app = link.load(load) if link else load()
     return run_worker(app, args, link, exits=exits or link is not None)
-
-
-def _own_command() -> List[str]:
-    """Return the words that have started this process. Python knows its own flags since version 3.10."""
-    module = getattr(sys.modules["__main__"], "__spec__", None)
-    program = ["-m", module.name] if module else sys.argv[:1]
-    return [sys.executable, *getattr(sys, "orig_argv", ["python", *program, *sys.argv[1:]])[1:]]
 
 
 def apply_declarations(app: App) -> str:

@@ -10,8 +10,9 @@ import socket
 import sys
 import threading
 import time
+from collections.abc import Callable, Iterator
 from contextlib import contextmanager, suppress
-from typing import Callable, Iterator, List, NamedTuple, Optional
+from typing import NamedTuple
 
 from .._tasks.worker import TaskWorker
 from .._worker.job_log import listing, log
@@ -37,16 +38,16 @@ _MIB = 1 << 20
 class Report(NamedTuple):
     """What a worker tells its supervisor, as one line of JSON."""
 
-    status: Optional[Status] = None
+    status: Status | None = None
     """None until the worker takes jobs."""
     has_started_task: bool = False
     leaves: str = ""
     """Why the worker wants to be replaced: "stuck", "tasks", "memory" or "stop"."""
-    time_left: Optional[float] = None
+    time_left: float | None = None
     """Seconds until the first time limit of a running task, which may be past."""
     runs: Rows = []
     """Since the last report."""
-    files: List[str] = []
+    files: list[str] = []
     """For --reload."""
 
 
@@ -79,7 +80,7 @@ class Link:
         self._modules = 0  # how many were loaded at the last report
 
     @classmethod
-    def inherited(cls, args: argparse.Namespace) -> "Optional[Link]":
+    def inherited(cls, args: argparse.Namespace) -> "Link | None":
         """Return the link to the supervisor that has started this process, or None."""
         descriptors = os.environ.pop(LINK_VARIABLE, None)
         if descriptors is None:
@@ -133,7 +134,7 @@ class Link:
         """Return what the supervisor sends until the next report is due."""
         try:
             orders = self._socket.recv(64)
-        except socket.timeout:
+        except TimeoutError:
             return b""
         except ConnectionError:
             orders = b""
@@ -192,7 +193,7 @@ class Link:
                 self._told_deadline - time.monotonic() if self._told_deadline < math.inf else None,
                 self._tally.take(), self._new_files()))
 
-    def _new_files(self) -> List[str]:
+    def _new_files(self) -> list[str]:
         if not self._args.reload or len(sys.modules) == self._modules:
             return []
         self._modules = len(sys.modules)

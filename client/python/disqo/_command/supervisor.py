@@ -5,7 +5,6 @@ import os
 import selectors
 import signal
 import time
-from typing import Dict, List, Optional
 
 from .._worker.job_log import listing, log
 from .._worker.process import stop_on_signals
@@ -34,7 +33,7 @@ _HURRIED_KILL_TIME = 8.0
 _REASONS = ("crash", "stuck", "tasks", "memory", "reload")
 
 
-def supervise(command: List[str], args: argparse.Namespace) -> int:
+def supervise(command: list[str], args: argparse.Namespace) -> int:
     """Run the command in as many processes as args says, until a signal comes. Return the exit status."""
     set_up_logging(args, names_process=True)
     supervisor = _Supervisor(command, args)
@@ -51,24 +50,24 @@ class _Supervisor:
     as were asked for, so a replacement may have to wait.
     """
 
-    def __init__(self, command: List[str], args: argparse.Namespace) -> None:
+    def __init__(self, command: list[str], args: argparse.Namespace) -> None:
         self.shift = Shift(args.stop_time)
         self._command = command
         self._wanted: int = args.processes or 1
         self._sources = Sources() if args.reload else None
-        self._children: Dict[int, Child] = {}
+        self._children: dict[int, Child] = {}
         self._culprits = Culprits.create()
         self._tally = Tally()
         self._restarts = dict.fromkeys(_REASONS, 0)
         self._exit_status = 0
-        self._worked_at: Optional[float] = None  # when a process that could work has last reported
+        self._worked_at: float | None = None  # when a process that could work has last reported
         self._can_start = False  # whether the latest code has started. Until then, one process at a time tries it.
         self._failed_starts = 0  # in a row
         self._failed_at = 0.0
-        self._start_at: Optional[float] = 0.0  # None: when the code changes
+        self._start_at: float | None = 0.0  # None: when the code changes
         self._is_stopping = False
         self._is_hurried = False
-        self._warn_at: Optional[float] = None  # when the log says that a replacement has to wait
+        self._warn_at: float | None = None  # when the log says that a replacement has to wait
 
     def run(self) -> int:
         """Return the exit status when the last process has ended."""

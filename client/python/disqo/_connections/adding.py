@@ -1,7 +1,8 @@
 """Sends ADDJOBs, and repeats those for which that is safe."""
 
 import time
-from typing import Any, List, Sequence
+from collections.abc import Sequence
+from typing import Any
 
 from ..errors import NODE_FAILURES, Action, Unanswered, Unreachable, action, code
 from .node import Aside, Command, Node
@@ -14,7 +15,7 @@ _LONGEST_PAUSE = 1.0
 
 
 def add_jobs(nodes: Nodes, commands: Sequence[Command], limit: float, repeat: bool, followup: bool,
-             asides: Sequence[Aside] = ()) -> List[Any]:
+             asides: Sequence[Aside] = ()) -> list[Any]:
     """Run ADDJOBs, and return their replies, with errors. It raises an error if no job's outcome is known.
 
     limit is how many seconds a reply may take; no repetition starts after that time. repeat says that the commands
@@ -22,7 +23,7 @@ def add_jobs(nodes: Nodes, commands: Sequence[Command], limit: float, repeat: bo
     """
     elsewhere = {Action.OTHER_NODE, Action.OTHER_NODE_IF_ACCEPTED} if followup else {Action.OTHER_NODE}
     here = {Action.REPEAT_HERE, Action.REPEAT_WITH_KEY} if repeat else {Action.REPEAT_HERE}
-    replies: List[Any] = [None] * len(commands)
+    replies: list[Any] = [None] * len(commands)
     pending = list(range(len(commands)))
 
     def note_lost(error: Unanswered) -> None:

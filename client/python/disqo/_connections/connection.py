@@ -5,7 +5,7 @@ import ssl
 import sys
 import time
 from dataclasses import dataclass, field
-from typing import Any, Dict, List, Optional, Tuple
+from typing import Any
 
 import redis
 from redis.backoff import NoBackoff
@@ -13,7 +13,7 @@ from redis.retry import Retry
 
 from ..errors import code
 
-Members = Dict[Tuple[str, int], str]  # the IDs of nodes, by host and port
+Members = dict[tuple[str, int], str]  # the IDs of nodes, by host and port
 
 _HELLO = b"*1\r\n$5\r\nHELLO\r\n"
 _CAPA = b"*3\r\n$6\r\nCLIENT\r\n$4\r\nCAPA\r\n$7\r\nleaving\r\n"
@@ -30,9 +30,9 @@ class Endpoint:
     discovered: bool = False
     id: str = ""
     """The node that must answer at a discovered address, or that answered last at a configured one."""
-    names: List[str] = field(default_factory=list)
+    names: list[str] = field(default_factory=list)
     """The host names for which the certificate at a discovered address may be valid."""
-    members: Optional[Members] = None
+    members: Members | None = None
     """The nodes in the latest reply to HELLO, until Nodes has taken them."""
     healthy: Members = field(default_factory=dict)
     """Those of them that have the best priority."""
@@ -157,19 +157,19 @@ class _DiscoveredTLS(redis.SSLConnection, _FixedHost):  # type: ignore[misc]
                 return sock
 
 
-def _checks_host(options: Dict[str, Any]) -> bool:
+def _checks_host(options: dict[str, Any]) -> bool:
     """Whether a certificate must be valid for the host. Before version 6, the default of redis-py is not to check."""
     if options.get("ssl_cert_reqs", "required") in (None, "none", ssl.CERT_NONE):
         return False
     return str(options.get("ssl_check_hostname")).lower() not in _OFF
 
 
-def pool_for(endpoint: Endpoint, options: Dict[str, Any], adds: bool = True) -> Any:
+def pool_for(endpoint: Endpoint, options: dict[str, Any], adds: bool = True) -> Any:
     """Return a redis.ConnectionPool that makes such connections. options are those of redis.Redis.
 
     adds is False for a subscription. Its program expects a ConnectionError when the node stops, and not LEAVING.
     """
-    settings: Dict[str, Any] = {
+    settings: dict[str, Any] = {
         **options, "host": endpoint.host, "port": endpoint.port, "retry": Retry(NoBackoff(), 0),
         # The pool counts every connection that it has ever made, also those that failed. With
         # a limit (100 by default in redis-py 8), a long outage would use it up for good.

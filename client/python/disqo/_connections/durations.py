@@ -1,9 +1,9 @@
 """Lengths of time, which a caller may give as seconds or as timedelta."""
 
 from datetime import timedelta
-from typing import Optional, Union, overload
+from typing import overload
 
-Duration = Union[float, timedelta]
+Duration = float | timedelta
 
 
 @overload
@@ -16,6 +16,6 @@ def seconds_of(duration: None) -> None:
     ...
 
 
-def seconds_of(duration: Optional[Duration]) -> Optional[float]:
+def seconds_of(duration: Duration | None) -> float | None:
     """Return a timedelta in seconds, and any other value as it is."""
     return duration.total_seconds() if isinstance(duration, timedelta) else duration

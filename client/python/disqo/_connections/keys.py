@@ -2,21 +2,20 @@
 
 import math
 import re
-from typing import List, Optional, Sequence, Tuple, Union
+from collections.abc import Sequence
 
 from ..errors import DisqoError, InvalidType, InvalidValue, Unanswered, code, temporary
 from .node import ANSWER_TIME, Node
 from .nodes import Nodes
 
-Text = Union[str, bytes]
+Text = str | bytes
 
 _ID = re.compile(r"D-[0-9a-f]{8}-[A-Za-z0-9+/]{24}-[0-9a-f]{4}")
 _UNFINISHED = ("STATE", "queued", "STATE", "delayed", "STATE", "active", "STATE", "dead")
 _SEARCHES_MAX = 3  # for the job of a key that is replaced again and again
 
 
-def key_options(key: Optional[Text], seconds: Optional[float], replace: bool,
-                max_delay: Optional[float]) -> List[Union[Text, int]]:
+def key_options(key: Text | None, seconds: float | None, replace: bool, max_delay: float | None) -> list[Text | int]:
     """Return UNIQUE and the options that depend on it. seconds is for FOR."""
     if isinstance(replace, (str, bytes)) and replace:
         raise InvalidType(f"replace is True or False, not {replace!r}: give the key as unique")
@@ -37,7 +36,7 @@ def key_options(key: Optional[Text], seconds: Optional[float], replace: bool,
     return ["UNIQUE", key, "REPLACE", "MAXDELAY", math.ceil(max_delay)]
 
 
-def find(nodes: Nodes, queue: Text, key: Text) -> List[str]:
+def find(nodes: Nodes, queue: Text, key: Text) -> list[str]:
     """Return the ids of the unfinished jobs with a key, the newest first. An empty list is certain."""
     if not key:
         raise InvalidValue(f"a key is a text of at least one byte, not {key!r}")
@@ -47,9 +46,9 @@ def find(nodes: Nodes, queue: Text, key: Text) -> List[str]:
     return [job for _, job in sorted(set(jobs), reverse=True)]
 
 
-def _scan(nodes: Nodes, node: Node, queue: Text, key: Text) -> Tuple[List[Tuple[int, str]], str]:
+def _scan(nodes: Nodes, node: Node, queue: Text, key: Text) -> tuple[list[tuple[int, str]], str]:
     """Return the creation time and id of each job, and what the node says about those that did not answer."""
-    jobs: List[Tuple[int, str]] = []
+    jobs: list[tuple[int, str]] = []
     gap = ""
     cursor = b"0"
     while True:
@@ -75,7 +74,7 @@ def cancel(nodes: Nodes, jobs: Sequence[str]) -> bool:
     for job in jobs:
         if not isinstance(job, str) or not _ID.fullmatch(job):
             raise InvalidValue(f"{job!r} is not the id of a job; for a key, use cancel_key")
-    lost: List[Unanswered] = []
+    lost: list[Unanswered] = []
     command = ("DELJOB", *jobs, "UNFINISHED", "CLUSTER")
     reply = nodes.first(lambda node: nodes.run(node, [command], ANSWER_TIME, on_lost_reply=lost.append))[0]
     if code(reply) == "INCOMPLETE":

@@ -7,15 +7,16 @@ import sys
 import threading
 import time
 import weakref
+from collections.abc import Callable, Sequence
 from contextlib import suppress
-from typing import Any, Callable, Dict, List, NamedTuple, Optional, Sequence, Union
+from typing import Any, NamedTuple
 
 import redis
 
 from ..errors import Action, Unanswered, Unreachable, action, code, own, temporary
 from .connection import Endpoint, pool_for
 
-Command = Sequence[Union[str, bytes, int]]
+Command = Sequence[str | bytes | int]
 
 ANSWER_TIME = 5.0  # seconds for a reply, after what the broker may wait
 _QUIET_TIME = 1.0  # seconds without a reply, after which a node may be frozen
@@ -107,8 +108,8 @@ class Node:
     the reply is lost, and a repeated ADDJOB adds a second job.
     """
 
-    def __init__(self, endpoint: Endpoint, options: Dict[str, Any]) -> None:
-        self._idle: List[Any] = []
+    def __init__(self, endpoint: Endpoint, options: dict[str, Any]) -> None:
+        self._idle: list[Any] = []
         self.endpoint = endpoint
         self.address = f"{endpoint.host}:{endpoint.port}"
         self.avoided = False
@@ -119,8 +120,8 @@ class Node:
         self._options = {"socket_timeout": ANSWER_TIME, "socket_connect_timeout": ANSWER_TIME, **options}
         self._pool = pool_for(endpoint, {**self._options, "decode_responses": False})
         self._heard = 0.0  # time.monotonic() of the last reply
-        self._open: "weakref.WeakSet[Any]" = weakref.WeakSet()
-        self._named: "weakref.WeakSet[Any]" = weakref.WeakSet()
+        self._open: weakref.WeakSet[Any] = weakref.WeakSet()
+        self._named: weakref.WeakSet[Any] = weakref.WeakSet()
         self._works = False  # whether this process has sent a command of a worker; then all its connections get a name
 
     def __del__(self) -> None:
@@ -137,8 +138,8 @@ class Node:
         return self.endpoint.discovered and not self._heard
 
     def run(self, commands: Sequence[Command], limit: float,
-            kept: Optional[List[Release]] = None, greeting_time: Optional[float] = None,
-            asides: Sequence[Aside] = ()) -> List[Any]:
+            kept: list[Release] | None = None, greeting_time: float | None = None,
+            asides: Sequence[Aside] = ()) -> list[Any]:
         """Send commands in one round trip, and return their replies. Errors are among them.
 
         limit is how many seconds a reply may take. The error is Unreachable if no command was
@@ -157,8 +158,8 @@ class Node:
             raise own(e) from e
 
     def _run_on(self, connection: Any, commands: Sequence[Command], limit: float,
-                kept: Optional[List[Release]], greeting_time: Optional[float], asides: Sequence[Aside]) -> List[Any]:
-        replies: List[Any] = []
+                kept: list[Release] | None, greeting_time: float | None, asides: Sequence[Aside]) -> list[Any]:
+        replies: list[Any] = []
         sent = reusable = False
         try:
             self._prepare(connection, commands, limit, greeting_time)
@@ -189,8 +190,7 @@ class Node:
             self._idle.append(connection)
         return replies
 
-    def _prepare(self, connection: Any, commands: Sequence[Command], limit: float,
-                 greeting_time: Optional[float]) -> None:
+    def _prepare(self, connection: Any, commands: Sequence[Command], limit: float, greeting_time: float | None) -> None:
         """Make sure that a quiet node answers, and that the connection of a worker has a name."""
         if greeting_time and time.monotonic() - self._heard > _QUIET_TIME:
             self._ping(connection, greeting_time)
@@ -211,7 +211,7 @@ class Node:
             raise Unreachable(f"{self.address}: {reply}") from reply
         return reply
 
-    def _read_all(self, connection: Any, commands: Sequence[Command], replies: List[Any], limit: float) -> None:
+    def _read_all(self, connection: Any, commands: Sequence[Command], replies: list[Any], limit: float) -> None:
         """Add the replies to a list. A node that has said LEAVING adds no more jobs, even if it does not say so."""
         try:
             for _ in commands:
@@ -268,7 +268,7 @@ class Node:
                     self.close()  # the others have been idle for longer
             connection.disconnect()
 
-    def _connect(self, greeting_time: Optional[float]) -> Any:
+    def _connect(self, greeting_time: float | None) -> Any:
         connection = self._pool.make_connection()
         self._open.add(connection)
         try:
@@ -289,7 +289,7 @@ class Node:
         self._heard = time.monotonic()
         return connection
 
-    def subscribe(self, channel: Union[str, bytes]) -> Any:
+    def subscribe(self, channel: str | bytes) -> Any:
         """Return a redis.client.PubSub that has subscribed to a channel."""
         pubsub = redis.Redis(connection_pool=pool_for(self.endpoint, self._options, adds=False)).pubsub()
         try:

@@ -7,7 +7,8 @@ import random
 import threading
 import time
 import weakref
-from typing import Any, Callable, Dict, Iterable, List, Optional, Sequence, Set, TypeVar
+from collections.abc import Callable, Iterable, Sequence
+from typing import Any, TypeVar
 from urllib.parse import urlsplit
 
 from ..errors import NODE_FAILURES, DisqoError, Unanswered, Unreachable, broke
@@ -40,18 +41,18 @@ class Nodes:
     With spread, Ranks gives the order. A discovered address must then answer a probe too, before it is preferred.
     """
 
-    def __init__(self, addresses: Iterable[str], options: Dict[str, Any], discover: bool = True,
+    def __init__(self, addresses: Iterable[str], options: dict[str, Any], discover: bool = True,
                  spread: bool = False) -> None:
         self._options = options
         self._discover = discover
         self._ranks = Ranks() if spread else None
         self._needs_list = spread and discover  # until a node has answered
-        self._preferred: Optional[Node] = None  # with spread
+        self._preferred: Node | None = None  # with spread
         self._tidy_at = 0.0  # time.monotonic() when the idle connections to the other nodes are closed again
         self._pid = os.getpid()
         self._lock = threading.Lock()
         self._closed = False
-        self._members: Set[str] = set()  # the IDs in the latest reply to HELLO
+        self._members: set[str] = set()  # the IDs in the latest reply to HELLO
         self._list_at = time.monotonic() + _LIST_AGAIN  # when a node is asked for the others; each greeting does too
         places = []
         for address in addresses:
@@ -71,7 +72,7 @@ class Nodes:
         return self._first(ask, repeat, skip)
 
     def _first(self, ask: Callable[[Node], T], repeat: bool, skip: int) -> T:
-        tried: List[Node] = []
+        tried: list[Node] = []
         error: DisqoError = Unreachable("no node is known")
         one_works = False
         self._start_probes()
@@ -93,7 +94,7 @@ class Nodes:
                     error = e
             one_works = one_works or not node.avoided
 
-    def each(self, ask: Callable[[Node], T]) -> List[Optional[T]]:
+    def each(self, ask: Callable[[Node], T]) -> list[T | None]:
         """Return what ask returns for each working node, and None for each other. It is an error if none answers."""
         answers = dict([self.first(lambda node: (node, ask(node)))])
         nodes = self._in_order()
@@ -111,7 +112,7 @@ class Nodes:
         """Whether each() misses nodes because discovery is off, as behind a load balancer."""
         return not self._discover and not self._members <= {node.identity for node in self._list}
 
-    def _in_order(self, skip: int = 0) -> List[Node]:
+    def _in_order(self, skip: int = 0) -> list[Node]:
         """Return the configured nodes that work, then the discovered ones, then the avoided ones.
 
         With spread, those that work are in the order of their ranks, but the untried ones come after the others.
@@ -146,15 +147,15 @@ class Nodes:
             node.close()
 
     def run(self, node: Node, commands: Sequence[Command], limit: float,
-            kept: Optional[List[Release]] = None, repeat: bool = True,
-            on_lost_reply: Callable[[Unanswered], None] = lambda _: None, asides: Sequence[Aside] = ()) -> List[Any]:
+            kept: list[Release] | None = None, repeat: bool = True,
+            on_lost_reply: Callable[[Unanswered], None] = lambda _: None, asides: Sequence[Aside] = ()) -> list[Any]:
         """Run commands as Node.run does, and note whether the node answers.
 
         A configured address may be a load balancer. So if its connection breaks or its node is leaving, it gets a
         second one at once.
         """
         second_chance = not node.endpoint.discovered
-        unanswered: Optional[Unanswered] = None
+        unanswered: Unanswered | None = None
         asides = [*self._discovery(node), *asides]
         while True:
             start = time.monotonic()
@@ -176,7 +177,7 @@ class Nodes:
                 self._answered(node)
                 return replies
 
-    def _discovery(self, node: Node) -> List[Aside]:
+    def _discovery(self, node: Node) -> list[Aside]:
         """From time to time, return a HELLO that asks a node for the others."""
         now = time.monotonic()
         if not self._discover or self._list_at > now:
@@ -184,7 +185,7 @@ class Nodes:
         self._list_at = now + _LIST_AGAIN
         return [Aside(("HELLO",), node.endpoint.note_hello)]
 
-    def _greeting_time(self, node: Node, limit: float) -> Optional[float]:
+    def _greeting_time(self, node: Node, limit: float) -> float | None:
         """Return a short timeout for connecting if there is another node to try, and the user has set none."""
         if "socket_connect_timeout" in self._options or all(n is node or n.avoided for n in self._list):
             return None

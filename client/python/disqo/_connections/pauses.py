@@ -1,7 +1,7 @@
 """Pauses between attempts."""
 
 import random
-from typing import Iterator
+from collections.abc import Iterator
 
 _FIRST_PAUSE = 0.1  # seconds
 _LONGEST_PAUSE = 5.0

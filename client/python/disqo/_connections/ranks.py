@@ -3,7 +3,6 @@
 import functools
 import hashlib
 import os
-from typing import Tuple
 
 from .connection import Members
 from .node import Node
@@ -26,7 +25,7 @@ class Ranks:
         """Choose another order. It does not depend on the seed of the module random."""
         self._seed = os.urandom(_SEED_BYTES)
 
-    def of(self, node: Node) -> Tuple[int, bytes]:
+    def of(self, node: Node) -> tuple[int, bytes]:
         """Return a key for sorting: the healthy nodes by their IDs, then the other configured addresses, then the rest.
 
         So a load balancer, or a second address of a node, is only a fallback, and no node counts twice.

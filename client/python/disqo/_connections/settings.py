@@ -3,7 +3,8 @@
 import functools
 import threading
 import time
-from typing import Any, Callable, Dict, Iterable, List, Tuple, Union
+from collections.abc import Callable, Iterable
+from typing import Any
 
 from ..errors import DisqoError, temporary
 from .node import Aside
@@ -15,7 +16,7 @@ _GRACE_TIME = 55.0  # seconds after those, in which an add uses the old reply an
 _QUEUES_MAX = 1000
 _PATIENCE = 0.25  # seconds for which a caller who does not need the broker waits for it
 
-Queue = Union[str, bytes]
+Queue = str | bytes
 
 
 class Settings:
@@ -23,10 +24,10 @@ class Settings:
 
     def __init__(self, ask: Callable[[Queue], Any]) -> None:
         self._ask = ask
-        self._known: Dict[Queue, Tuple[float, Dict[str, Any]]] = {}  # with the time.monotonic() when they are old
-        self._ask_again_at: Dict[Queue, float] = {}  # see without_broker
+        self._known: dict[Queue, tuple[float, dict[str, Any]]] = {}  # with the time.monotonic() when they are old
+        self._ask_again_at: dict[Queue, float] = {}  # see without_broker
 
-    def of(self, queue: Queue) -> Dict[str, Any]:
+    def of(self, queue: Queue) -> dict[str, Any]:
         """Return the settings of a queue.
 
         If QGET fails, they are the last known ones, or none: a job must not be refused because its
@@ -41,12 +42,12 @@ class Settings:
             reply = e
         return self._note(queue, reply)
 
-    def for_add(self, queue: Queue) -> Dict[str, Any]:
+    def for_add(self, queue: Queue) -> dict[str, Any]:
         """Return settings that may be a minute old. The add must take refresh() along."""
         until, settings = self._known.get(queue, (0.0, {}))
         return settings if until and time.monotonic() < until + _GRACE_TIME else self.of(queue)
 
-    def without_broker(self, queue: Queue) -> Dict[str, Any]:
+    def without_broker(self, queue: Queue) -> dict[str, Any]:
         """Return the last known settings to a caller that must work while the cluster is down.
 
         Once a minute, a thread asks for new ones. The caller waits for it only a moment.
@@ -70,14 +71,14 @@ class Settings:
         self._known = {}
         self._ask_again_at = {}
 
-    def refresh(self, queues: Iterable[Any]) -> List[Aside]:
+    def refresh(self, queues: Iterable[Any]) -> list[Aside]:
         """Return a QGET for each of these queues whose settings are known but old."""
         known = self._known
         now = time.monotonic()
         old = [queue for queue in queues if queue in known and known[queue][0] <= now]
         return [Aside(("QGET", queue), functools.partial(self._note, queue)) for queue in old]
 
-    def _note(self, queue: Queue, reply: Any) -> Dict[str, Any]:
+    def _note(self, queue: Queue, reply: Any) -> dict[str, Any]:
         """Note a reply to QGET, and return the settings."""
         until, settings = self._known.get(queue, (0.0, {}))
         seconds = _FRESH_TIME

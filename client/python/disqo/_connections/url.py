@@ -8,7 +8,8 @@ import ipaddress
 import os
 import re
 import ssl
-from typing import Any, Callable, Collection, Dict, List, NamedTuple, Optional, Tuple, TypeVar, cast
+from collections.abc import Callable, Collection
+from typing import Any, NamedTuple, TypeVar, cast
 from urllib.parse import unquote
 
 from ..errors import InvalidValue
@@ -29,12 +30,12 @@ _PLACE = re.compile(r"(?P<host>[\w.-]+|\[[^\]]+\])(?::(?P<port>[0-9]{0,5}))?")
 class URL(NamedTuple):
     """The decoded parts of a URL. A text that is not set is empty."""
 
-    addresses: List[str]
+    addresses: list[str]
     tls: bool
     username: str
     password: str
     path: str
-    query: Dict[str, str]
+    query: dict[str, str]
 
 
 def from_environment() -> str:
@@ -79,7 +80,7 @@ def _parse_node(text: str, tls: bool) -> URL:
             raise bad("must begin with disqo:// or, for TLS, disqos://")
         tls = parts["scheme"].lower() == "disqos"
     username, _, password = (parts["login"] or "").partition(":")
-    query: Dict[str, str] = {}
+    query: dict[str, str] = {}
     for pair in filter(None, parts["query"].replace("+", " ").split("&")):
         name, equals, value = pair.partition("=")
         if not equals:
@@ -114,7 +115,7 @@ def _decoded(text: str) -> str:
         raise bad("has percent-encoded bytes that are not UTF-8: write %25 for a percent sign") from None
 
 
-def _set_option(query: Dict[str, str], name: str, value: str) -> None:
+def _set_option(query: dict[str, str], name: str, value: str) -> None:
     if value and query.setdefault(name, value) != value:
         raise bad("gives an option two different values: remove one")
 
@@ -142,7 +143,7 @@ def check_options(url: URL, text: str, of_tls: Collection[str]) -> None:
             raise bad(f"has an unknown option{shown}: it takes spread, discover and ssl_ca_certs")
 
 
-def check_ca_file(file: Optional[str], tls: bool) -> None:
+def check_ca_file(file: str | None, tls: bool) -> None:
     """Refuse an ssl_ca_certs that cannot work. Otherwise it would be ignored, or look like a node that is down."""
     if not file:
         return
@@ -154,13 +155,13 @@ def check_ca_file(file: Optional[str], tls: bool) -> None:
         raise bad(f"has an ssl_ca_certs that is not a readable PEM file: {file}: {e.strerror}") from None
 
 
-def _client_arguments(text: str, given: Dict[str, Any]) -> Tuple[List[str], Dict[str, Any]]:
+def _client_arguments(text: str, given: dict[str, Any]) -> tuple[list[str], dict[str, Any]]:
     """Return the addresses and options of Client for a URL, and the options that were given beside it."""
     url = parse(text)
     if url.path:
         raise bad(f"has a path: remove it, and {_ENCODE}")
     check_options(url, text, ["ssl_ca_certs"])
-    own: Dict[str, Any] = {name: flag(name, value) if name in FLAGS else value for name, value in url.query.items()}
+    own: dict[str, Any] = {name: flag(name, value) if name in FLAGS else value for name, value in url.query.items()}
     if url.tls:
         own["ssl"] = True
     if not given.get("credential_provider"):

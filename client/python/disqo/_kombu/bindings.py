@@ -6,7 +6,8 @@ in the log like a task, and its key keeps it from being added twice.
 
 import hashlib
 import json
-from typing import Dict, Iterable, NamedTuple, Set, Tuple
+from collections.abc import Iterable
+from typing import NamedTuple
 
 from .._connections.node import ANSWER_TIME
 from ..client import SECONDS_MAX, Client
@@ -17,13 +18,13 @@ _BINDINGS_MAX = 100_000  # of one exchange
 _RETRY = 60
 _ADD_TIME = 2.0
 
-Row = Tuple[str, str, str]  # as in kombu's tables: the routing key, its regular expression or "", and the queue
+Row = tuple[str, str, str]  # as in kombu's tables: the routing key, its regular expression or "", and the queue
 
 
 class Table(NamedTuple):
     """The bindings of an exchange."""
 
-    rows: Set[Row]
+    rows: set[Row]
     certain: bool
     """False if so many nodes are silent that all copies of a binding may be on them."""
 
@@ -34,9 +35,9 @@ class Bindings:
     def __init__(self, client: Client, prefix: str) -> None:
         self._client = client
         self._prefix = prefix + "_kombu.binding."
-        self._known: Dict[str, Set[bytes]] = {}  # the bodies that the last read found
+        self._known: dict[str, set[bytes]] = {}  # the bodies that the last read found
 
-    def add(self, bindings: Iterable[Tuple[str, Row]]) -> None:
+    def add(self, bindings: Iterable[tuple[str, Row]]) -> None:
         """Store rows of exchanges. A refusal is only logged: a worker must be able to empty a full broker."""
         commands = []
         for exchange, row in bindings:
@@ -78,13 +79,13 @@ class Bindings:
         self._known[exchange] = bodies
         return Table(_rows(bodies), certain=2 * len(replies) > len(answers))
 
-    def _scan(self, exchange: str) -> Dict[bytes, bytes]:
+    def _scan(self, exchange: str) -> dict[bytes, bytes]:
         """Return the bodies of an exchange's jobs by their ids."""
         jobs = self._client._scan(self._prefix + exchange, "queued", "active", most=_BINDINGS_MAX)
         return {job["id"]: job["body"] for job in jobs}
 
 
-def _rows(bodies: Iterable[bytes]) -> Set[Row]:
+def _rows(bodies: Iterable[bytes]) -> set[Row]:
     rows = set()
     for body in bodies:
         try:

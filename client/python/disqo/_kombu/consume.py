@@ -5,7 +5,8 @@ import queue
 import threading
 import time
 import weakref
-from typing import Any, Callable, Optional
+from collections.abc import Callable
+from typing import Any
 
 import redis
 
@@ -44,7 +45,7 @@ class Fetcher:
         self._inbox = inbox
         self._fetch = fetch
         self._bind = bind
-        self._requests: "queue.SimpleQueue[int]" = queue.SimpleQueue()
+        self._requests: queue.SimpleQueue[int] = queue.SimpleQueue()
         self._closed = False
         self._thread = threading.Thread(target=self._run, name="disqo-fetch", daemon=True)
         self._thread.start()
@@ -77,7 +78,7 @@ class Fetcher:
             count = count or self._next_request(_BIND_AGAIN)
             if self._closed:
                 return
-            error: Optional[Exception] = None
+            error: Exception | None = None
             try:
                 if time.monotonic() >= bind_at:
                     self._bind()
@@ -101,7 +102,7 @@ class Fetcher:
         except queue.Empty:
             return 0
 
-    def _done(self, error: Optional[Exception]) -> None:
+    def _done(self, error: Exception | None) -> None:
         self.busy = False
         if error and not self._closed:
             raise error

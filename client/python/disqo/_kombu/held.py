@@ -6,8 +6,9 @@ import os
 import sys
 import threading
 import time
+from collections.abc import Callable
 from dataclasses import dataclass
-from typing import Any, Callable, Dict, Optional, Set, Union
+from typing import Any
 
 from .._celery import cancel
 from .._worker.failures import bury, pause
@@ -36,7 +37,7 @@ class _Entry:
     lost: bool = False  # its lease has ended
     passed_on: bool = False  # a consumer has got it
     crashed: bool = False  # that consumer has raised an error
-    add_again: Optional[Callable[[], object]] = None  # the only way back for a job with RETRY 0, until it starts
+    add_again: Callable[[], object] | None = None  # the only way back for a job with RETRY 0, until it starts
 
 
 class Held:
@@ -51,9 +52,9 @@ class Held:
         self._inbox: Inbox = channel.connection.inbox
         self._jobs_max = _CONNECTIONS_MAX if channel.held else 0
         self._lock = threading.Lock()
-        self._jobs: Dict[str, _Entry] = {}
-        self._tags: Dict[str, str] = {}  # by the ids of the jobs
-        self._exempt: Set[str] = set()  # the jobs that do not count for the prefetch limit
+        self._jobs: dict[str, _Entry] = {}
+        self._tags: dict[str, str] = {}  # by the ids of the jobs
+        self._exempt: set[str] = set()  # the jobs that do not count for the prefetch limit
         self._process = os.getpid()
 
     def can_consume(self) -> bool:
@@ -64,14 +65,14 @@ class Held:
             return self._prefetched() < self.prefetch_count
         return not self._jobs_max or len(self._jobs) < self._jobs_max
 
-    def can_consume_max_estimate(self) -> Optional[int]:
+    def can_consume_max_estimate(self) -> int | None:
         """Return how many more jobs the prefetch limit allows, or None if there is none."""
         return max(0, self.prefetch_count - self._prefetched()) if self.prefetch_count else None
 
     def _prefetched(self) -> int:
         return len(self._jobs) - len(self._exempt)
 
-    def unfinished(self) -> Set[str]:
+    def unfinished(self) -> set[str]:
         """Return the tags of the jobs that have not ended, except those that wait for a later eta."""
         soon = time.monotonic() + _SOON
         return {tag for tag, job in self._jobs.copy().items() if job.due < soon}
@@ -109,7 +110,7 @@ class Held:
             return 1  # Celery has replaced it for worker_disable_prefetch, and must be asked before each job
         return self.can_consume_max_estimate() or 1
 
-    def hold(self, tag: str, queue: str, tries: int, add_again: Optional[Callable[[], object]] = None) -> None:
+    def hold(self, tag: str, queue: str, tries: int, add_again: Callable[[], object] | None = None) -> None:
         """Keep a job that was just delivered.
 
         If it is rejected, it comes again at once the first time, as with Redis, and then after pauses.
@@ -161,7 +162,7 @@ class Held:
         if cancel.cancel(tag):
             self.give_back(tag)
 
-    def queue_of(self, tag: str) -> Optional[str]:
+    def queue_of(self, tag: str) -> str | None:
         """Return the queue of a job, or None if it is not held."""
         entry = self._jobs.get(tag)
         return entry.queue if entry else None
@@ -208,7 +209,7 @@ class Held:
             reason = with_trace(f"rejected: {describe(error)}", trace_of(error)) if error else "rejected"
             self.finish(tag, "ACKJOB", "FAILED", shorten(reason))
 
-    def finish(self, tag: str, *command: Union[str, bytes, int], otherwise: Optional[Fallback] = None) -> None:
+    def finish(self, tag: str, *command: str | bytes | int, otherwise: Fallback | None = None) -> None:
         """End a delivery as Leases.finish does, unless it has ended."""
         if command != ("ACKJOB",):
             self._report(tag, lambda delivery: self._leases.finish(delivery, *command, otherwise=otherwise))
@@ -218,7 +219,7 @@ class Held:
             self._reports.acknowledge(tag, delivery)
             self._on_change()
 
-    def bury(self, tag: str, reason: str, error: Optional[BaseException] = None) -> None:
+    def bury(self, tag: str, reason: str, error: BaseException | None = None) -> None:
         """Make a job dead."""
         entry = self._jobs.get(tag)
         if entry:
@@ -231,7 +232,7 @@ class Held:
             self._reports.send(tag, functools.partial(send, delivery))
             self._on_change()
 
-    def _forget(self, tag: str) -> Optional[str]:
+    def _forget(self, tag: str) -> str | None:
         """Return the delivery to report, or None if it has ended or belongs to the parent of this process."""
         if os.getpid() != self._process:
             return None

@@ -2,18 +2,18 @@
 
 import queue
 import socket
-from typing import Callable, Optional
+from collections.abc import Callable
 
-Item = Callable[[], Optional[bool]]  # runs in the thread of kombu, and returns True if a consumer was called
+Item = Callable[[], bool | None]  # runs in the thread of kombu, and returns True if a consumer was called
 
 
 class Inbox:
     """A queue for threads that an event loop can watch, too."""
 
     def __init__(self) -> None:
-        self._items: "queue.SimpleQueue[Item]" = queue.SimpleQueue()
-        self._reader: Optional[socket.socket] = None
-        self._writer: Optional[socket.socket] = None
+        self._items: queue.SimpleQueue[Item] = queue.SimpleQueue()
+        self._reader: socket.socket | None = None
+        self._writer: socket.socket | None = None
 
     def put(self, item: Item) -> None:
         """Add an item."""
@@ -32,7 +32,7 @@ class Inbox:
             except OSError:
                 pass  # the loop has enough to read already, or is closed
 
-    def get(self, timeout: Optional[float]) -> Item:
+    def get(self, timeout: float | None) -> Item:
         """Wait for an item. The error is queue.Empty after the timeout."""
         return self._items.get(timeout=timeout)
 

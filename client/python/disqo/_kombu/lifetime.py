@@ -1,6 +1,6 @@
 """How long the job of a message of kombu lives."""
 
-from typing import Any, Dict, NamedTuple
+from typing import Any, NamedTuple
 
 from ..client import SECONDS_MAX
 
@@ -24,7 +24,7 @@ class Lifetime(NamedTuple):
         return min(seconds, self.most - 1)
 
 
-def lifetime_of(settings: Dict[str, Any], spread: bool) -> Lifetime:
+def lifetime_of(settings: dict[str, Any], spread: bool) -> Lifetime:
     """Return the lifetime in a queue with these settings. With spread, only QSET can give the queue to the leader."""
     most = SPREAD_TTL if spread and settings.get("ttl", 0) <= SPREAD_TTL else SECONDS_MAX
     return Lifetime(settings.get("ttl", most), most)

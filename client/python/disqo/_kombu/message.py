@@ -3,8 +3,9 @@
 import math
 import secrets
 from bisect import bisect
-from datetime import datetime, timezone
-from typing import Any, Dict, List, Optional, Sequence, Union
+from collections.abc import Sequence
+from datetime import UTC, datetime
+from typing import Any
 
 from kombu.utils.json import loads
 
@@ -25,10 +26,10 @@ def one_call_key() -> str:
     return _ONE_CALL + secrets.token_urlsafe(15)
 
 
-def options(message: Dict[str, Any], retry: int, priority: int, key: str = "",
-            keep: Optional[float] = None, lifetime: Lifetime = Lifetime(), delayed: bool = True,
-            followup: bool = False, own_key: Optional[Sequence[Union[str, bytes, int]]] = None,
-            ) -> List[Union[str, bytes, int]]:
+def options(message: dict[str, Any], retry: int, priority: int, key: str = "",
+            keep: float | None = None, lifetime: Lifetime = Lifetime(), delayed: bool = True,
+            followup: bool = False, own_key: Sequence[str | bytes | int] | None = None,
+            ) -> list[str | bytes | int]:
     """Return the options of ADDJOB for a message.
 
     The job is queued in the last second before its eta, and its lifetime counts from then. The worker of
@@ -44,7 +45,7 @@ def options(message: Dict[str, Any], retry: int, priority: int, key: str = "",
     """
     reply = is_reply(message)
     delay = 0 if reply else max(0, int(seconds_until(message["headers"].get("eta"))))
-    words: List[Union[str, bytes, int]] = ["RETRY", retry, "TTL", USUAL_TTL if reply else lifetime.ttl(delay)]
+    words: list[str | bytes | int] = ["RETRY", retry, "TTL", USUAL_TTL if reply else lifetime.ttl(delay)]
     if delay > 0 and delayed:
         words += ["DELAY", lifetime.delay(delay)]
     if priority != USUAL_PRIORITY:
@@ -62,7 +63,7 @@ def options(message: Dict[str, Any], retry: int, priority: int, key: str = "",
     return words
 
 
-def priority(message: Dict[str, Any], steps: Optional[Sequence[int]], highest_first: bool) -> int:
+def priority(message: dict[str, Any], steps: Sequence[int] | None, highest_first: bool) -> int:
     """Return the PRIORITY of a message's job. With steps, the priorities from one step up to the next are equal."""
     try:
         level = min(max(0, int(message["properties"]["priority"])), USUAL_PRIORITY)
@@ -78,10 +79,10 @@ def is_reply_exchange(exchange: str) -> bool:
     return exchange.startswith("reply.") and exchange.endswith(".pidbox")
 
 
-def decode(body: bytes) -> Dict[str, Any]:
+def decode(body: bytes) -> dict[str, Any]:
     """Return the message in the body of a job. The error is ValueError if it has none."""
     try:
-        message: Dict[str, Any] = loads(body)
+        message: dict[str, Any] = loads(body)
         message["properties"].setdefault("delivery_info", {}).setdefault("redelivered", False)
         message["properties"].setdefault("delivery_tag", "")
     except Exception as e:  # kombu's hooks for typed JSON values can raise anything
@@ -89,7 +90,7 @@ def decode(body: bytes) -> Dict[str, Any]:
     return message
 
 
-def is_reply(message: Dict[str, Any]) -> bool:
+def is_reply(message: dict[str, Any]) -> bool:
     """Whether it is the reply to a control command, or a transient result of rpc://."""
     properties = message["properties"]
     if is_reply_exchange(properties["delivery_info"].get("exchange") or ""):
@@ -97,7 +98,7 @@ def is_reply(message: Dict[str, Any]) -> bool:
     return is_result(message) and properties.get("delivery_mode") == _TRANSIENT
 
 
-def is_result(message: Dict[str, Any]) -> bool:
+def is_result(message: dict[str, Any]) -> bool:
     """Whether it is a state or a result of a task, for rpc://."""
     properties = message["properties"]
     is_task = "task" in message["headers"] or "reply_to" in properties
@@ -111,5 +112,5 @@ def seconds_until(eta: Any) -> float:
     except (AttributeError, TypeError, ValueError):
         return 0  # there is none, or it is left to the worker
     if time.tzinfo is None:
-        time = time.replace(tzinfo=timezone.utc)
-    return (time - datetime.now(timezone.utc)).total_seconds()
+        time = time.replace(tzinfo=UTC)
+    return (time - datetime.now(UTC)).total_seconds()

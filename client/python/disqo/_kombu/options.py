@@ -2,7 +2,8 @@
 
 import functools
 import logging
-from typing import Any, Dict, Iterable
+from collections.abc import Iterable
+from typing import Any
 
 from kombu.utils.imports import symbol_by_name
 
@@ -46,19 +47,19 @@ def warn_once(text: str) -> None:
     log.warning("Disqo: %s", text)
 
 
-def without_empty(options: Dict[str, Any]) -> Dict[str, Any]:
+def without_empty(options: dict[str, Any]) -> dict[str, Any]:
     """Return the transport options that are set. None is a value for some, such as max_retries."""
     return {name: value for name, value in options.items() if value != "" and (name, value) != ("retry", None)}
 
 
-def refuse_removed(options: Dict[str, Any]) -> None:
+def refuse_removed(options: dict[str, Any]) -> None:
     """Raise InvalidValue for an option that no longer exists."""
     for name, advice in _REMOVED.items():
         if name in options:
             raise InvalidValue(f"remove the transport option {name}: {advice}")
 
 
-def warn_of_ignored(options: Dict[str, Any], of_channel: Iterable[str], retry: int) -> None:
+def warn_of_ignored(options: dict[str, Any], of_channel: Iterable[str], retry: int) -> None:
     """Warn of each option that has no effect. retry is the one that tasks get."""
     honoured = {*of_channel, *_OF_CONNECTIONS, *_OF_KOMBU, "global_keyprefix"}
     if options.get("ack_emulation"):
@@ -72,10 +73,10 @@ def warn_of_ignored(options: Dict[str, Any], of_channel: Iterable[str], retry: i
             warn_once(f"the transport option {name} has no effect: {_WHY_NOT.get(name, 'it is unknown')}")
 
 
-def of_client(connection: Any, tls: bool) -> Dict[str, Any]:
+def of_client(connection: Any, tls: bool) -> dict[str, Any]:
     """Return the options of Client for a kombu.Connection."""
     given = connection.transport_options
-    options: Dict[str, Any] = dict(flags_of(connection))
+    options: dict[str, Any] = dict(flags_of(connection))
     options.update({name: given[name] for name in _OF_CONNECTIONS if given.get(name) is not None})
     provider = getattr(connection, "credential_provider", None)  # since kombu 5.6
     if provider:

@@ -3,7 +3,7 @@
 import functools
 import threading
 import time
-from typing import Callable, Dict
+from collections.abc import Callable
 
 from .._celery import process
 from .._worker.acks import Acks, Success
@@ -31,7 +31,7 @@ class Reports:
         # A worker's main process is short of CPU time, and prefetched tasks do not wait for acknowledgements.
         self._acks = Acks(client, leases, self._threads, senders_max=1)
         self._on_sent = on_sent
-        self._pending: Dict[str, _Sent] = {}  # by the id:token of the delivery
+        self._pending: dict[str, _Sent] = {}  # by the id:token of the delivery
 
     def __len__(self) -> int:
         return len(self._pending)

@@ -1,6 +1,7 @@
 """The part of a channel that finds the queues for a message."""
 
-from typing import Any, Iterable, List, Optional, Set
+from collections.abc import Iterable
+from typing import Any
 
 import redis
 from kombu.transport import virtual
@@ -36,7 +37,7 @@ class Routing(virtual.Channel):  # type: ignore[misc]
         if "x-expires" in (arguments or {}) and not auto_delete and not queue.endswith(".pidbox"):
             warn_once(f"the queue {queue} does not expire: its messages stay until they are consumed or purged")
 
-    def _queue_bind(self, exchange: str, routing_key: str, pattern: Optional[str], queue: str) -> None:
+    def _queue_bind(self, exchange: str, routing_key: str, pattern: str | None, queue: str) -> None:
         row = (routing_key or "", pattern or "", queue)
         if self._is_stored(exchange, row):
             followups.persist(lambda: self._bindings.add([(exchange, row)]))
@@ -72,19 +73,19 @@ class Routing(virtual.Channel):  # type: ignore[misc]
         follows_from_name = is_reply_exchange(exchange) or row == (exchange, "", exchange)
         return not follows_from_name and self.typeof(exchange).type != "fanout"
 
-    def _own_rows(self, exchange: str) -> Set[Row]:
+    def _own_rows(self, exchange: str) -> set[Row]:
         return {self._row(*key) for key in list(self.state.bindings) if key.exchange == exchange}
 
-    def get_table(self, exchange: str) -> List[Row]:
+    def get_table(self, exchange: str) -> list[Row]:
         """Return the bindings of an exchange."""
         return list(self._own_rows(exchange) | self._bindings.read(exchange).rows)
 
-    def _lookup(self, exchange: str, routing_key: str, default: Optional[str] = None) -> List[str]:
+    def _lookup(self, exchange: str, routing_key: str, default: str | None = None) -> list[str]:
         """Return the queues for a message. It is an error if there are none, but the broker may know one."""
         if is_reply_exchange(exchange):
             return [f"{routing_key}.{exchange}"]
         rows = self._own_rows(exchange)
-        doubt: Optional[Exception] = None
+        doubt: Exception | None = None
         try:
             table = self._bindings.read(exchange)
             rows |= table.rows

@@ -1,6 +1,7 @@
 """The order in which a channel gets from its queues."""
 
-from typing import Any, Callable, Dict, List, Sequence
+from collections.abc import Callable, Sequence
+from typing import Any
 
 from kombu.utils.scheduling import cycle_by_name, round_robin_cycle
 
@@ -15,16 +16,16 @@ class Turns:
     before each job, so it is done only at the start, and after a priority has been seen.
     """
 
-    def __init__(self, client: Client, prefix: str, strategy: Any, priority: Callable[[Dict[str, Any]], int]) -> None:
+    def __init__(self, client: Client, prefix: str, strategy: Any, priority: Callable[[dict[str, Any]], int]) -> None:
         self._client = client
         self._prefix = prefix
         self._cycle = cycle_by_name(strategy or "round_robin")()
         self._priority = priority
-        self._queues: List[str] = []
+        self._queues: list[str] = []
         self._started = False
         self._priorities_seen = False
 
-    def order(self, queues: Sequence[str]) -> List[str]:
+    def order(self, queues: Sequence[str]) -> list[str]:
         """Return the queues in the order for the next GETJOB."""
         if self._queues != list(queues):
             self._queues = list(queues)
@@ -44,7 +45,7 @@ class Turns:
         except ValueError:
             return USUAL_PRIORITY  # it is buried when its turn comes
 
-    def _note(self, message: Dict[str, Any]) -> int:
+    def _note(self, message: dict[str, Any]) -> int:
         priority = self._priority(message)
         self._priorities_seen |= priority != USUAL_PRIORITY
         return priority
@@ -53,7 +54,7 @@ class Turns:
         """Whether a GETJOB with a COUNT, which takes from each queue in turn, keeps the order."""
         return len(self._queues) == 1 or (type(self._cycle) is round_robin_cycle and not self._priorities_seen)
 
-    def served(self, queue: str, message: Dict[str, Any]) -> None:
+    def served(self, queue: str, message: dict[str, Any]) -> None:
         """Note that a queue has had its turn."""
         self._started = True
         self._cycle.rotate(queue)

@@ -1,7 +1,8 @@
 """Teaches kombu the broker's URL. By itself, it reads neither commas between nodes, nor spread and discover."""
 
 import re
-from typing import Any, Callable, Dict, List, Optional, Sequence
+from collections.abc import Callable, Sequence
+from typing import Any
 from urllib.parse import quote, urlencode, urlsplit
 
 import kombu.connection
@@ -9,17 +10,17 @@ import kombu.connection
 from .._connections import url as urls
 from .._connections.nodes import DEFAULT_PORT
 
-_parse_as_kombu: Callable[[str], Dict[str, Any]] = kombu.connection.parse_url
+_parse_as_kombu: Callable[[str], dict[str, Any]] = kombu.connection.parse_url
 
 
 class _Host(str):
     """The host of a kombu.Connection, with the parts of its URL for which kombu has no place. Clones keep it."""
 
     others: Sequence[str] = ()
-    flags: Dict[str, bool] = {}
+    flags: dict[str, bool] = {}
 
 
-def broker_url(url: Optional[str] = None) -> str:
+def broker_url(url: str | None = None) -> str:
     """Return Celery's broker_url for the broker's URL. Without one, it reads DISQO_URL.
 
     The URL may also have a path, which is a prefix for queues, and the ssl_ options of redis-py.
@@ -47,7 +48,7 @@ def _for_node(url: urls.URL, address: str) -> str:
     return f"{'disqos' if url.tls else 'disqo'}://{login}{address}{path}{query}"
 
 
-def _as_kombu_reads(text: str) -> Optional[Dict[str, Any]]:
+def _as_kombu_reads(text: str) -> dict[str, Any] | None:
     """Return kombu's reading of a URL, unless that cannot work. It is more lenient, and applications rely on that."""
     try:
         params = _parse_as_kombu(text)
@@ -57,7 +58,7 @@ def _as_kombu_reads(text: str) -> Optional[Dict[str, Any]]:
     return None if has_several_nodes or params.keys() & urls.FLAGS else params
 
 
-def _parse_url(text: str) -> Dict[str, Any]:
+def _parse_url(text: str) -> dict[str, Any]:
     """Return the arguments of kombu.Connection for a URL. Those of other transports are left to kombu."""
     if not re.match("disqos?://", text):
         return _parse_as_kombu(text)
@@ -77,12 +78,12 @@ def extend_kombu() -> None:
     kombu.connection.parse_url = _parse_url
 
 
-def flags_of(connection: Any) -> Dict[str, bool]:
+def flags_of(connection: Any) -> dict[str, bool]:
     """Return what the URL of a kombu.Connection says about spread and discover."""
     return connection.hostname.flags if isinstance(connection.hostname, _Host) else {}
 
 
-def addresses_of(connection: Any) -> List[str]:
+def addresses_of(connection: Any) -> list[str]:
     """Return the nodes in the URL of a kombu.Connection: the current one first."""
     found = [_address(connection.hostname, connection.port)]
     if isinstance(connection.hostname, _Host):
@@ -93,7 +94,7 @@ def addresses_of(connection: Any) -> List[str]:
     return found
 
 
-def _address(host: Optional[str], port: Optional[int]) -> str:
+def _address(host: str | None, port: int | None) -> str:
     if host and ":" in host and not host.startswith("["):
         host = f"[{host}]"
     return f"{host or '127.0.0.1'}:{port or DEFAULT_PORT}"

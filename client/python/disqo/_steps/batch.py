@@ -1,13 +1,14 @@
 """A step that adds a batch, and looks at it at each delivery until it has ended."""
 
 import math
+from collections.abc import Iterable
 from dataclasses import dataclass
 from functools import partial
-from typing import Any, Iterable, Optional
+from typing import Any
 
 from .._tasks.calls import Call, checked_calls
-from .._tasks.offload import in_thread
 from .._tasks.codec import Mismatch
+from .._tasks.offload import in_thread
 from .._worker.handlers import is_unfinished
 from ..errors import DisqoError, OutOfMemory, QueueFull, QueuePaused, TaskDead, temporary
 from ..results import Outcome
@@ -31,8 +32,8 @@ class BatchStep:
 
     journal: Journal
     name: str
-    queue: Optional[str]
-    priority: Optional[int]
+    queue: str | None
+    priority: int | None
     clean_up: bool
 
     def run(self, calls: Any) -> Counts:

@@ -1,7 +1,7 @@
 """A position in a long loop."""
 
 import time
-from typing import Generic, Tuple, TypeVar
+from typing import Generic, TypeVar
 
 from .._tasks.offload import in_thread
 from .journal import Change, Journal
@@ -50,7 +50,7 @@ class Cursor(Generic[T]):
             await in_thread(lambda: self._journal.save(change))
         self._value = decoded
 
-    def _record(self, value: T) -> Tuple[Change, T]:
+    def _record(self, value: T) -> tuple[Change, T]:
         self._journal.check_open(self._name)
         encoded, decoded = self._values.convert(value)
         change = self._journal.record(self._name, {"cursor": encoded})

@@ -1,6 +1,5 @@
 """The surroundings of a task that has a job. They do not refer to it, or its body would wait for the collector."""
 
-from typing import Optional, Tuple
 
 from .._tasks.batch_count import Count
 from .._tasks.batch_making import add_batch, batch_options
@@ -40,7 +39,7 @@ class JobLink(Link):
     def is_interrupted(self, awaited: bool) -> bool:
         return self._cancellation.seen or (awaited and self._cancellation.interrupts)
 
-    def add_batch(self, order: BatchOrder) -> Tuple[str, bool]:
+    def add_batch(self, order: BatchOrder) -> tuple[str, bool]:
         queue = self._queue if order.queue is None else order.queue
         yields = self._yields(order, queue)
         options = {**batch_options(), **order.options}
@@ -97,7 +96,7 @@ class WorkerLink(JobLink):
         places = {(queue, ""), *((call._queue, call._options.get("group", "")) for call in order.calls)}
         return (self._queue, group) in places
 
-    def batch_outcome(self, batch: str) -> Optional[Outcome]:
+    def batch_outcome(self, batch: str) -> Outcome | None:
         count = Count(self._client)
         try:
             count.run([batch])

@@ -7,8 +7,9 @@ waits for a save on its way. So no save can follow the report, or be newer than 
 import math
 import threading
 import time
+from collections.abc import Iterator
 from contextlib import contextmanager
-from typing import Iterator, List, NamedTuple, NoReturn, Optional
+from typing import NamedTuple, NoReturn
 
 from ..errors import DisqoError
 from ..verdicts import StepError, Suspended
@@ -24,7 +25,7 @@ class Ending(NamedTuple):
     reason: str
     seconds: int = 0
     yields: bool = False  # whether the job gives up its place meanwhile
-    batch: Optional[str] = None  # for which it waits
+    batch: str | None = None  # for which it waits
     is_interruption: bool = False
 
 
@@ -38,7 +39,7 @@ class Change(NamedTuple):
     """An entry that was recorded, with its text before that."""
 
     name: str
-    previous: Optional[bytes]
+    previous: bytes | None
 
 
 class Journal:
@@ -46,14 +47,14 @@ class Journal:
 
     def __init__(self, body: bytes, link: Link) -> None:
         self.link = link
-        self.ending: Optional[Ending] = None  # the first one stands
+        self.ending: Ending | None = None  # the first one stands
         self.saved_at = -math.inf  # time.monotonic() of the latest attempt
         self._body = body
         self._sending = threading.Lock()  # is held during a save, and is taken before _lock
         self._lock = threading.RLock()  # guards the rest. Nobody waits while holding it, so an event loop may take it.
-        self._state: Optional[State] = None
-        self._names: List[str] = []  # that this delivery has used
-        self._running: Optional[str] = None
+        self._state: State | None = None
+        self._names: list[str] = []  # that this delivery has used
+        self._running: str | None = None
         self._changes = 0
         self._saved_changes = 0
         self._has_progress = False
@@ -93,7 +94,7 @@ class Journal:
             self.end_if_cancelled()
             raise StepError(f"step {name!r} is used after its task has ended: call it in the task, and wait for it")
 
-    def claim(self, name: str, *kinds: str) -> Optional[Entry]:
+    def claim(self, name: str, *kinds: str) -> Entry | None:
         """Use a name, and return its entry if it has one. That must be of one of these kinds."""
         with self._lock:
             self.link.check_context()
@@ -103,7 +104,7 @@ class Journal:
             if name in self._names:
                 raise StepError(f"the name {name!r} is used twice in this task: give each step, sleep and cursor its "
                                 "own name, and in a loop add the item's ID to it")
-            entry: Optional[Entry] = None
+            entry: Entry | None = None
             if name in state.texts:
                 entry = state.get(name)
                 if kind_of(entry) not in kinds:
@@ -126,7 +127,7 @@ class Journal:
         return self._state
 
     @contextmanager
-    def running(self, name: str, *kinds: str) -> Iterator[Optional[Entry]]:
+    def running(self, name: str, *kinds: str) -> Iterator[Entry | None]:
         """Claim a name for a step, sleep or batch. After an error, it is free again, with those of its cursors."""
         with self._lock:
             self.raise_if_ended()
@@ -190,7 +191,7 @@ class Journal:
         with self._sending:
             self._is_closed = True
 
-    def unsaved_body(self, new: Optional[bytes]) -> Optional[bytes]:
+    def unsaved_body(self, new: bytes | None) -> bytes | None:
         """Return the body for a NACK, or None if it needs none. new is the one that the task has set."""
         with self._lock:
             if self._state is None:

@@ -2,8 +2,9 @@
 
 import time
 import uuid
+from collections.abc import Sequence
 from enum import Enum, auto
-from typing import NamedTuple, Optional, Sequence, Set, Tuple
+from typing import NamedTuple
 
 from .._tasks.calls import Call
 from .._tasks.options import Options
@@ -25,13 +26,13 @@ class BatchOrder(NamedTuple):
     """The batch of a step."""
 
     calls: Sequence[Call]
-    queue: Optional[str]  # None for that of the task, which takes the place of a final task
+    queue: str | None  # None for that of the task, which takes the place of a final task
     options: Options  # of its job
-    priority: Optional[int]
+    priority: int | None
     clean_up: bool
 
 
-under_way: Set["Link"] = set()
+under_way: set["Link"] = set()
 """The links of the tasks that are running in this process."""
 
 
@@ -42,7 +43,7 @@ class Link:
     tolerated_loop: object = None
     """An event loop that the blocking calls may block, because the test that it runs has called them."""
 
-    def __init__(self, job: Optional[str] = None) -> None:
+    def __init__(self, job: str | None = None) -> None:
         self.job = job or str(uuid.uuid4())
 
     def check_context(self) -> None:
@@ -75,10 +76,10 @@ class Link:
         """Replace the job's body."""
         return Saved.YES
 
-    def add_batch(self, order: BatchOrder) -> Tuple[str, bool]:
+    def add_batch(self, order: BatchOrder) -> tuple[str, bool]:
         """Add a batch. Return its id, and whether the task yields its place while it waits."""
         raise StepError("a batch step needs a worker: in a test, enqueue the task inside disqo.testing.capture(app)")
 
-    def batch_outcome(self, batch: str) -> Optional[Outcome]:
+    def batch_outcome(self, batch: str) -> Outcome | None:
         """Return how a batch has ended, or None if it goes on or nobody can tell now."""
         return None

@@ -1,8 +1,8 @@
 """A step that waits until a time. It sends nothing itself: the NACK that ends the delivery saves it."""
 
 import math
+from collections.abc import Callable
 from datetime import datetime
-from typing import Callable
 
 from .._connections.durations import Duration, seconds_of
 from ..verdicts import StepError

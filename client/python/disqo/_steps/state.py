@@ -5,7 +5,8 @@ import json
 import math
 import re
 import uuid
-from typing import Any, Dict, Iterator, List, NamedTuple, Optional
+from collections.abc import Iterator
+from typing import Any, NamedTuple
 
 from ..errors import DisqoError
 from ..task_format import from_json, to_json
@@ -19,7 +20,7 @@ _FIELD = "steps"
 _SPACE = re.compile(r"[ \t\r\n]*")
 _DECODER = json.JSONDecoder()
 
-Entry = Dict[str, Any]
+Entry = dict[str, Any]
 
 
 class _Member(NamedTuple):
@@ -48,11 +49,11 @@ def _members(text: str) -> Iterator[_Member]:
             start = _after_space(text, start + 1)
 
 
-def _object(members: List[bytes]) -> bytes:
+def _object(members: list[bytes]) -> bytes:
     return b"{%s}" % b",".join(members)
 
 
-def _size(member: Optional[bytes]) -> int:
+def _size(member: bytes | None) -> int:
     """Return the bytes of a member with the comma or brace after it."""
     return 0 if member is None else len(member) + 1
 
@@ -65,7 +66,7 @@ def is_number(value: object) -> bool:
         return False
 
 
-def kind_of(entry: object) -> Optional[str]:
+def kind_of(entry: object) -> str | None:
     """Return the field that tells what an entry is, or None if it is malformed."""
     if not isinstance(entry, dict):
         return None
@@ -77,7 +78,7 @@ def kind_of(entry: object) -> Optional[str]:
     return next((kind for kind in ("cursor", "value") if kind in entry), None)
 
 
-def entries_in(body: bytes, kind: str) -> List[Entry]:
+def entries_in(body: bytes, kind: str) -> list[Entry]:
     """Return the entries of one kind in any body."""
     try:
         return [entry for entry in from_json(body)[_FIELD].values() if kind_of(entry) == kind]
@@ -123,7 +124,7 @@ class State:
         [entry] = from_json(_object([self.texts[name]])).values()
         return entry
 
-    def put(self, name: str, entry: Entry) -> Optional[bytes]:
+    def put(self, name: str, entry: Entry) -> bytes | None:
         """Add or replace an entry, and return what restore needs to undo that."""
         previous = self.texts.get(name)
         text = to_json({name: entry})[1:-1]
@@ -134,7 +135,7 @@ class State:
         self.restore(name, text)
         return previous
 
-    def restore(self, name: str, text: Optional[bytes]) -> None:
+    def restore(self, name: str, text: bytes | None) -> None:
         """Give an entry this text. None removes it."""
         self._bytes += _size(text) - _size(self.texts.get(name))
         if text is None:
@@ -156,5 +157,5 @@ class State:
             return body
         return self._after([member.text for member in _members(body.decode()) if member.name != _FIELD])
 
-    def _after(self, fields: List[bytes]) -> bytes:
+    def _after(self, fields: list[bytes]) -> bytes:
         return _object([*fields, b"%s:%s" % (to_json(_FIELD), _object(list(self.texts.values())))])

@@ -2,7 +2,8 @@
 
 import asyncio
 import inspect
-from typing import Any, Callable, Optional, Tuple
+from collections.abc import Callable
+from typing import Any
 
 from .._tasks.offload import in_thread
 from .._worker.handlers import is_unfinished
@@ -11,7 +12,7 @@ from .journal import CANCELLED, Change, Journal
 from .values import Values, of_step
 
 
-def running_loop() -> Optional[asyncio.AbstractEventLoop]:
+def running_loop() -> asyncio.AbstractEventLoop | None:
     """Return the event loop that runs in this thread."""
     try:
         return asyncio.get_running_loop()
@@ -70,7 +71,7 @@ def _prepare(journal: Journal, values: Values) -> None:
     values.check_type()
 
 
-def _record(journal: Journal, values: Values, value: object, awaited: bool) -> Tuple[Change, Any]:
+def _record(journal: Journal, values: Values, value: object, awaited: bool) -> tuple[Change, Any]:
     """Record a result, and return it as a later delivery gets it."""
     journal.raise_if_ended()
     if journal.link.is_interrupted(awaited):  # the function may have left its work unfinished

@@ -3,8 +3,9 @@
 import functools
 import inspect
 from collections import abc
+from collections.abc import Callable
 from types import SimpleNamespace
-from typing import Any, Callable, NamedTuple, Optional, Tuple, TypeVar, get_args, get_origin, get_type_hints
+from typing import Any, NamedTuple, TypeVar, get_args, get_origin, get_type_hints
 
 from .._tasks.codec import Codec, Mismatch, Unresolved, at, check_support, deferred, expect
 from .._tasks.containers import JSON
@@ -49,7 +50,7 @@ class Values(NamedTuple):
             remedy = "pass returns= with the type" if isinstance(e, Unresolved) else "returns= overrides an annotation"
             raise StepError(f"step {self.name!r} cannot be saved, because {e}; {remedy}") from None
 
-    def convert(self, value: Any) -> Tuple[Any, Any]:
+    def convert(self, value: Any) -> tuple[Any, Any]:
         """Return a new value in JSON's types, and as a later delivery gets it. The error is a StepError."""
         try:
             encoded = from_json(to_json(self.codec.encode(value)))
@@ -85,7 +86,7 @@ def of_cursor(name: str, start: object, returns: object) -> Values:
         return Values(name, _codec(returns, None))
     if start is None or isinstance(start, (list, dict)):
         return Values(name, _UNTYPED)
-    codec = codec_for(Optional[type(start)])
+    codec = codec_for(type(start) | None)
 
     def encode(value: Any) -> Any:
         try:

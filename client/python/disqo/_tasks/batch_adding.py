@@ -1,8 +1,9 @@
 """Adds the tasks of a batch, a few hundred at a time. See docs/reference/tasks.md."""
 
 import itertools
+from collections.abc import Iterator
 from dataclasses import replace
-from typing import Any, Dict, Iterator, List, Optional, Set, Tuple
+from typing import Any
 
 from .._connections.node import ANSWER_TIME, Command
 from ..client import Client
@@ -17,7 +18,7 @@ _COPY_TIME = 5  # seconds for which the broker tries to get a job's copies
 _USUAL_TRIES = 10  # so that a task that always fails ends
 
 
-def _rest_of(part: Part, added: Set[int]) -> Iterator[Part]:
+def _rest_of(part: Part, added: set[int]) -> Iterator[Part]:
     """Yield the parts that remain without the tasks that have these numbers."""
     for is_added, run in itertools.groupby(enumerate(part.bodies, part.first), lambda task: task[0] in added):
         if not is_added:
@@ -29,14 +30,14 @@ class Adder:
     """Adds the tasks of one batch. A pass ends when each queue has all its tasks, or has refused one."""
 
     def __init__(self, client: Client, keys: KeyBudget, batch: str, state: State) -> None:
-        self.unkept: Set[str] = set()  # with clean_up, the tasks that have KEEP only so that they can be counted
-        self.errors: List[Exception] = []  # of this pass; one for each queue
+        self.unkept: set[str] = set()  # with clean_up, the tasks that have KEEP only so that they can be counted
+        self.errors: list[Exception] = []  # of this pass; one for each queue
         self._client = client
         self._keys = keys
         self._batch = batch
         self._state = state
-        self._skipped: Set[str] = set()  # the queues that have refused a task in this pass
-        self._doubtful: Set[str] = set()  # those that have refused their latest task, and get only one
+        self._skipped: set[str] = set()  # the queues that have refused a task in this pass
+        self._doubtful: set[str] = set()  # those that have refused their latest task, and get only one
 
     def begin_pass(self) -> None:
         """Try all queues again."""
@@ -50,14 +51,14 @@ class Adder:
     def add_step(self) -> bool:
         """Add the next tasks, move them to waiting, and return whether there were any."""
         step = self._next_step()
-        commands: List[Command] = []
-        tasks: List[Tuple[str, int, bool]] = []
+        commands: list[Command] = []
+        tasks: list[tuple[str, int, bool]] = []
         for part in step:
             options, is_kept = self._options_of(part)
             bodies = dict(enumerate(part.bodies, part.first))
             commands += self._commands(part.queue, options, bodies, self._keys.reservation())
             tasks += [(part.queue, number, is_kept) for number in bodies]
-        added: Set[int] = set()
+        added: set[int] = set()
         for (queue, number, is_kept), reply in zip(tasks, self._add(commands)):
             if not isinstance(reply, Exception):
                 added.add(number)
@@ -82,8 +83,8 @@ class Adder:
             self.errors.append(reply)
         return not isinstance(reply, Exception)
 
-    def _next_step(self) -> List[Part]:
-        step: List[Part] = []
+    def _next_step(self) -> list[Part]:
+        step: list[Part] = []
         closed = set(self._skipped)
         room = PART_MAX
         for part in self._state.parts:
@@ -98,7 +99,7 @@ class Adder:
             room -= len(step[-1].bodies)
         return step
 
-    def _options_of(self, part: Part) -> Tuple[Options, bool]:
+    def _options_of(self, part: Part) -> tuple[Options, bool]:
         """Return the options of a part's jobs, and whether the application may have asked to keep them."""
         options = part.job_options()
         settings = {} if {"keep", "maxtries"} <= options.keys() else self._client.settings(part.queue)
@@ -108,15 +109,14 @@ class Adder:
             options["maxtries"] = _USUAL_TRIES
         return options, keep > 0 or not self._client._settings.knows(part.queue)
 
-    def _commands(self, queue: str, options: Options, bodies: Dict[Any, str],
-                  key_time: Optional[int]) -> List[Command]:
+    def _commands(self, queue: str, options: Options, bodies: dict[Any, str], key_time: int | None) -> list[Command]:
         """Return the ADDJOBs for bodies, which are given by the ends of their keys."""
         words = self._client._job_options(queue, **for_now(options))
         reservation: Command = ["FOR", key_time] if key_time else []
         return [("ADDJOB", queue, body, _COPY_TIME * 1000, *words, "UNIQUE", f"{self._batch}:{name}", *reservation)
                 for name, body in bodies.items()]
 
-    def _add(self, commands: List[Command]) -> List[Any]:
+    def _add(self, commands: list[Command]) -> list[Any]:
         """Return the id of each job as bytes, or its error."""
         try:
             return self._client._add_jobs(commands, followup=True, limit=_COPY_TIME + ANSWER_TIME, repeat=True)

@@ -1,7 +1,8 @@
 """Finds the tasks of a batch that have ended, without looking at all of them. See docs/reference/tasks.md."""
 
 import math
-from typing import Any, Callable, Dict, List, Sequence, Set
+from collections.abc import Callable, Sequence
+from typing import Any
 
 from .._connections.replies import fields
 from ..client import Client
@@ -15,9 +16,9 @@ _UNFINISHED = (b"wait-repl", b"queued", b"active", b"delayed")
 _STATUSES = {b"done": "done", b"failed": "dead"}
 
 
-def show_each(client: Client, jobs: Sequence[str], scope: str) -> List[Any]:
+def show_each(client: Client, jobs: Sequence[str], scope: str) -> list[Any]:
     """Return the reply to SHOW FULL for each job. It may be an error."""
-    replies: List[Any] = []
+    replies: list[Any] = []
     for start in range(0, len(jobs), _PIPELINE):
         replies += client._tell("SHOW", jobs[start:start + _PIPELINE], "FULL", scope)
     return replies
@@ -27,8 +28,8 @@ class Count:
     """One count. What it has found stays valid if it raises an error."""
 
     def __init__(self, client: Client, is_wanted: Callable[[], bool] = lambda: True) -> None:
-        self.statuses: Dict[str, str] = {}  # as WAITJOB names them, by the ids of the tasks that have ended
-        self.without_result: Set[str] = set()  # of those that are done
+        self.statuses: dict[str, str] = {}  # as WAITJOB names them, by the ids of the tasks that have ended
+        self.without_result: set[str] = set()  # of those that are done
         self._client = client
         self._is_wanted = is_wanted
         self._timeouts = 0
@@ -44,7 +45,7 @@ class Count:
         ending = [run for run in runs if not self.statuses.keys().isdisjoint(run)]
         self._look([job for run in ending for job in run if job not in probed])
 
-    def _look(self, jobs: List[str]) -> None:
+    def _look(self, jobs: list[str]) -> None:
         for start in range(0, len(jobs), _PIPELINE):
             if not self._is_wanted():
                 return

@@ -5,7 +5,7 @@ import itertools
 import os
 import threading
 import time
-from typing import Callable, Dict, List, Optional, Tuple
+from collections.abc import Callable
 
 from .._connections.node import ANSWER_TIME
 from ..client import Client
@@ -28,12 +28,12 @@ class Follower:
         self._client = client
         self._pid = os.getpid()
         self._changed = threading.Condition()
-        self._batches: Dict[str, Batch] = {}
+        self._batches: dict[str, Batch] = {}
         self._weight = 0
-        self._due: List[Tuple[float, int, Batch]] = []  # a heap, without the batches whose round runs
+        self._due: list[tuple[float, int, Batch]] = []  # a heap, without the batches whose round runs
         self._order = itertools.count()
-        self._keeper: Optional[threading.Thread] = None
-        self._runners: List[threading.Thread] = []
+        self._keeper: threading.Thread | None = None
+        self._runners: list[threading.Thread] = []
         self._stopping = threading.Event()
         self._has_stopped = False  # then rounds are cut short
 
@@ -96,7 +96,7 @@ class Follower:
                     self._plan(batch, pause)
             del batch  # an idle thread must not keep it
 
-    def _next(self) -> Optional[Batch]:
+    def _next(self) -> Batch | None:
         """Wait until a batch is due, and return it; None after a stop."""
         with self._changed:
             while not self._stopping.is_set() and self._is_wanted():

@@ -1,7 +1,6 @@
 """Limits the keys that a worker's finished batches leave behind: the broker cannot drop them when memory is short."""
 
 import time
-from typing import Optional
 
 _KEY_TIME = 60  # seconds in which a repeated step adds no task twice
 _LEFT_MAX = 2000
@@ -14,7 +13,7 @@ class KeyBudget:
         self._left = 0
         self._until = 0.0  # the time.monotonic() when _left begins anew
 
-    def reservation(self) -> Optional[int]:
+    def reservation(self) -> int | None:
         """Return for how many seconds the key of a new task is reserved, if at all."""
         return None if self._left > _LEFT_MAX and time.monotonic() < self._until else _KEY_TIME
 

@@ -1,6 +1,7 @@
 """Adds the job of a batch, for App.batch and for a step."""
 
-from typing import Any, Optional, Sequence, Tuple
+from collections.abc import Sequence
+from typing import Any
 
 from ..client import SECONDS_MAX
 from ..errors import AddError, DisqoError
@@ -19,13 +20,13 @@ def batch_options(**given: Any) -> Options:
     return {**options, "ttl": min(options.get("delay", 0) + _TTL, SECONDS_MAX)}
 
 
-def add_batch(registry: Registry, tasks: Sequence[Call], then: Optional[Call], queue: str, options: Options,
-              priority: Optional[int], clean_up: bool) -> str:
+def add_batch(registry: Registry, tasks: Sequence[Call], then: Call | None, queue: str, options: Options,
+              priority: int | None, clean_up: bool) -> str:
     """Pass checked tasks through the middleware, add their batch, and return its id."""
     urgency = changed({}, priority=priority)
     keep = max(KEEP_TIME, registry.store.keep_of(check_name("queue", queue), "add"))
 
-    def encode(call: Call) -> Tuple[str, Options, bytes]:
+    def encode(call: Call) -> tuple[str, Options, bytes]:
         return call._queue, {**urgency, **call._options}, registry.send(call._name, call._values, call._args, bytes)
 
     state = State(len(tasks), parts=parts_of(map(encode, tasks)), then=parts_of([encode(then)])[0] if then else None,

@@ -5,7 +5,8 @@ Workers in other languages take turns on the same job, so the steps are exactly 
 
 import random
 import time
-from typing import Any, Callable, Dict, List
+from collections.abc import Callable
+from typing import Any
 
 from .._connections.node import ANSWER_TIME, Command
 from .._worker.job_log import log
@@ -37,7 +38,7 @@ def _passes(error: Exception) -> bool:
 class Batch:
     """One delivery of a batch's job. Only one thread at a time may run its rounds."""
 
-    def __init__(self, client: Client, keys: KeyBudget, job: Job, state: State, headers: Dict[str, str]) -> None:
+    def __init__(self, client: Client, keys: KeyBudget, job: Job, state: State, headers: dict[str, str]) -> None:
         self.id = job.id
         self.weight = _TASK_WEIGHT * state.total + sum(len(body) for part in state.parts for body in part.bodies)
         self.is_over = False  # for this worker
@@ -53,7 +54,7 @@ class Batch:
         self._changed_at = time.monotonic()
         self._has_added = False  # since the latest count
         self._turn = random.randrange(PROBES)  # another worker may have had only one count
-        self._spent: List[str] = []  # the tasks that can be deleted at the end
+        self._spent: list[str] = []  # the tasks that can be deleted at the end
 
     def park_command(self, seconds: int = PARK_TIME) -> Command:
         """Return the command that delays the batch's job, and keeps it from expiring."""

@@ -1,13 +1,14 @@
 """The state of a batch, which is the arguments of its job. See docs/reference/tasks.md."""
 
 import math
+from collections.abc import Iterable
 from dataclasses import dataclass, field
-from typing import Any, Dict, Iterable, List, Optional, Tuple
+from typing import Any
 
 from ..errors import UnreadableTask
 from ..task_format import Counts, write_body
-from .options import KEY_OPTIONS, Options
 from .codec import Mismatch
+from .options import KEY_OPTIONS, Options
 from .values import codec_for
 
 BATCH_TASK = "disqo.batch"
@@ -26,9 +27,9 @@ class Part:
     """Consecutive tasks with the same queue and options. first is the number of the first one in its batch."""
 
     queue: str
-    options: Optional[Dict[str, Any]] = None
+    options: dict[str, Any] | None = None
     first: int = 0
-    bodies: List[str] = field(default_factory=list)
+    bodies: list[str] = field(default_factory=list)
 
     def job_options(self) -> Options:
         """Return the options that this version knows."""
@@ -44,10 +45,10 @@ class State:
     dead: int = 0
     unknown: int = 0
     changed: int = 0
-    then: Optional[Part] = None
-    parts: List[Part] = field(default_factory=list)
-    waiting: List[str] = field(default_factory=list)
-    failed: List[str] = field(default_factory=list)
+    then: Part | None = None
+    parts: list[Part] = field(default_factory=list)
+    waiting: list[str] = field(default_factory=list)
+    failed: list[str] = field(default_factory=list)
     error: str = ""
     clean_up: bool = False
 
@@ -59,7 +60,7 @@ class State:
         """Return how many tasks are not counted yet."""
         return len(self.waiting) + sum(len(part.bodies) for part in self.parts)
 
-    def count(self, statuses: Dict[str, str]) -> None:
+    def count(self, statuses: dict[str, str]) -> None:
         """Count the waiting tasks that have these replies of WAITJOB, by their ids."""
         ended = [job for job in self.waiting if job in statuses]
         dead = [job for job in ended if statuses[job] == "dead"]
@@ -70,7 +71,7 @@ class State:
         self.failed = (self.failed + dead)[:FAILED_MAX]
         self.waiting = [job for job in self.waiting if job not in statuses]
 
-    def priority_in(self, queue: str, own: Optional[int]) -> Optional[int]:
+    def priority_in(self, queue: str, own: int | None) -> int | None:
         """Return the priority of the batch's job, with which it cannot get behind its own tasks."""
         parts = [part for part in (*self.parts, self.then) if part and part.queue == queue]
         first = USUAL_PRIORITY if own is None else own
@@ -81,9 +82,9 @@ class State:
 _STATE = codec_for(State)
 
 
-def parts_of(tasks: Iterable[Tuple[str, Options, bytes]]) -> List[Part]:
+def parts_of(tasks: Iterable[tuple[str, Options, bytes]]) -> list[Part]:
     """Return the parts for tasks, each of which is a queue, options and a body."""
-    parts: List[Part] = []
+    parts: list[Part] = []
     for number, (queue, given, body) in enumerate(tasks):
         options = {name: math.ceil(value) if name == "at" else value
                    for name, value in given.items() if name not in KEY_OPTIONS and value != ""}
@@ -94,13 +95,13 @@ def parts_of(tasks: Iterable[Tuple[str, Options, bytes]]) -> List[Part]:
     return parts
 
 
-def write_state(state: State, headers: Dict[str, str]) -> bytes:
+def write_state(state: State, headers: dict[str, str]) -> bytes:
     """Return the body of a batch's job."""
     args = {name: value for name, value in _STATE.encode(state).items() if value or name not in _OPTIONAL}
     return write_body(BATCH_TASK, args, headers)
 
 
-def read_state(args: Dict[str, Any]) -> State:
+def read_state(args: dict[str, Any]) -> State:
     """Return the state in a batch's arguments, or raise UnreadableTask. Go writes an empty list as null."""
     try:
         state: State = _STATE.decode({name: value for name, value in args.items() if value is not None})

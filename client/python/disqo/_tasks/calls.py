@@ -1,8 +1,9 @@
 """The tasks of a batch, before they are encoded."""
 
 import itertools
+from collections.abc import Iterable
 from dataclasses import dataclass
-from typing import Any, Dict, Iterable, List
+from typing import Any
 
 from ..errors import InvalidType, InvalidValue
 from .batch_state import TASKS_MAX
@@ -17,14 +18,14 @@ class Call:
     _queue: str
     _options: Options
     _has_result: bool
-    _values: Dict[str, Any]
-    _args: Dict[str, Any]
+    _values: dict[str, Any]
+    _args: dict[str, Any]
 
     def __repr__(self) -> str:
         return f"<disqo.Call {self._name}>"
 
 
-def checked_calls(calls: Iterable[Call]) -> List[Call]:
+def checked_calls(calls: Iterable[Call]) -> list[Call]:
     """Return the tasks of a batch, or raise an error if a batch cannot have them."""
     tasks = list(itertools.islice(calls, TASKS_MAX + 1))
     if len(tasks) > TASKS_MAX:

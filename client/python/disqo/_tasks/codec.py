@@ -2,7 +2,8 @@
 
 import functools
 import math
-from typing import Any, Callable, Iterable, NamedTuple, Optional, Set, Union
+from collections.abc import Callable, Iterable
+from typing import Any, NamedTuple
 
 Convert = Callable[[Any], Any]
 
@@ -29,13 +30,13 @@ class Codec(NamedTuple):
     decode: Convert
     parts: Callable[[], Iterable[Any]] = tuple
     """Returns the codecs that this one uses, or raises Mismatch if the annotation is not supported."""
-    definition: Optional[object] = None
+    definition: object | None = None
     """The class or alias. Only these can contain themselves."""
 
 
-def deferred(make: Callable[[], Codec], definition: Optional[object] = None) -> Codec:
+def deferred(make: Callable[[], Codec], definition: object | None = None) -> Codec:
     """Return a codec that is made at its first use, when the names in forward references exist."""
-    @functools.lru_cache(maxsize=None)
+    @functools.cache
     def made() -> Codec:
         try:
             return make()
@@ -48,7 +49,7 @@ def deferred(make: Callable[[], Codec], definition: Optional[object] = None) -> 
 
 def check_support(codec: Codec) -> None:
     """Raise Mismatch if a part of an annotation is not supported."""
-    seen: Set[object] = set()
+    seen: set[object] = set()
 
     def visit(part: Codec) -> None:
         if part.definition in seen:
@@ -61,7 +62,7 @@ def check_support(codec: Codec) -> None:
     visit(codec)
 
 
-def at(key: Union[str, int], convert: Convert, value: Any) -> Any:
+def at(key: str | int, convert: Convert, value: Any) -> Any:
     """Convert a part of a value, and note its place in an error."""
     try:
         return convert(value)
@@ -70,7 +71,7 @@ def at(key: Union[str, int], convert: Convert, value: Any) -> Any:
         raise
 
 
-def step(key: Union[str, int]) -> str:
+def step(key: str | int) -> str:
     """Return how a key or index looks in a path."""
     return f"[{key}]" if isinstance(key, int) else f".{key}"
 

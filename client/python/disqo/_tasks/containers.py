@@ -2,7 +2,8 @@
 
 import functools
 from collections import abc
-from typing import Any, Callable, Collection, Dict, Mapping, NoReturn, Sequence
+from collections.abc import Callable, Collection, Mapping, Sequence
+from typing import Any, NoReturn
 
 from .codec import Codec, Convert, Mismatch, at, expect
 
@@ -37,18 +38,18 @@ JSON = Codec(_json, _json)
 
 
 def list_of(item: Codec) -> Codec:
-    """Return the codec for List[X]."""
+    """Return the codec for list[X]."""
     return _each(_list, list, item)
 
 
 def tuple_of(item: Codec) -> Codec:
-    """Return the codec for Tuple[X, ...]."""
+    """Return the codec for tuple[X, ...]."""
     codec = list_of(item)
     return codec._replace(decode=lambda values: tuple(codec.decode(values)))
 
 
 def dict_of(item: Codec) -> Codec:
-    """Return the codec for Dict[str, X]."""
+    """Return the codec for dict[str, X]."""
     return _each(_dict, dict, item)
 
 
@@ -73,7 +74,7 @@ def row(items: Sequence[Codec], defaults: int = 0) -> Codec:
 
 def record(fields: Mapping[str, Codec], required: Collection[str]) -> Codec:
     """Return the codec for a dict whose keys each have their own type. It leaves out other keys."""
-    def convert(converters: Dict[str, Convert], values: Any) -> Dict[str, Any]:
+    def convert(converters: dict[str, Convert], values: Any) -> dict[str, Any]:
         if not isinstance(values, dict):
             expect(values, dict)
         converted = {}

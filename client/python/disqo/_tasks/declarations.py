@@ -1,8 +1,9 @@
 """The schedules and queue settings that an app declares, and how they are applied. See docs/reference/tasks.md."""
 
+from collections.abc import Iterator
 from contextlib import contextmanager
 from fnmatch import fnmatchcase
-from typing import Any, Dict, Iterator, List, NamedTuple, Optional, Union
+from typing import Any, NamedTuple
 
 from .._connections.node import ANSWER_TIME
 from .._connections.replies import fields
@@ -11,7 +12,7 @@ from ..errors import NODE_FAILURES, DisqoError, InvalidValue, own_errors
 from ..task_format import from_json, to_json
 from .options import Options
 
-Words = List[Union[str, int]]
+Words = list[str | int]
 
 _COPY_TIME_MS = 5000  # for which the broker tries to get the copies of a scheduled job
 _PAGE = 500  # schedules in one reply
@@ -24,7 +25,7 @@ class Schedule(NamedTuple):
     queue: str
     body: bytes
     options: Options
-    catch_up: Optional[bool]  # None leaves it to the broker
+    catch_up: bool | None  # None leaves it to the broker
 
 
 class _Origin(NamedTuple):
@@ -56,8 +57,8 @@ class Declarations:
     """What Task.periodic and App.queue have noted."""
 
     def __init__(self) -> None:
-        self.schedules: Dict[str, Schedule] = {}
-        self.queues: Dict[str, Words] = {}  # the words of QSET by pattern
+        self.schedules: dict[str, Schedule] = {}
+        self.queues: dict[str, Words] = {}  # the words of QSET by pattern
 
     def add_schedule(self, name: str, schedule: Schedule) -> None:
         if name in self.schedules:
@@ -74,7 +75,7 @@ class Declarations:
         return max((int(words[words.index("KEEP") + 1]) for pattern, words in self.queues.items()
                     if "KEEP" in words and (pattern == queue or fnmatchcase(queue, pattern))), default=0)
 
-    def apply(self, client: Client, app: str) -> List[str]:
+    def apply(self, client: Client, app: str) -> list[str]:
         """Return the schedules that were removed. That is the last step, so a failure removes none."""
         with _step("list the schedules"):
             existing = _list_schedules(client)
@@ -105,9 +106,9 @@ def _step(what: str) -> Iterator[None]:
 
 
 @own_errors()
-def _list_schedules(client: Client) -> Dict[str, _Origin]:
-    found: Dict[str, _Origin] = {}
-    after: List[Any] = []
+def _list_schedules(client: Client) -> dict[str, _Origin]:
+    found: dict[str, _Origin] = {}
+    after: list[Any] = []
     while True:
         page = [fields(row) for row in _execute(client._nodes, ("SCHEDULES", *after, "COUNT", _PAGE), ANSWER_TIME)]
         found.update((row["name"].decode(errors="replace"), _origin(row["job"][1])) for row in page)
@@ -116,7 +117,7 @@ def _list_schedules(client: Client) -> Dict[str, _Origin]:
         after = ["AFTER", page[-1]["name"]]
 
 
-def _check_free(name: str, old: Optional[_Origin], new: _Origin) -> None:
+def _check_free(name: str, old: _Origin | None, new: _Origin) -> None:
     """An app may take over what Task.schedule has made for the same task."""
     if old is None or old.declared_by == new.declared_by or old == _Origin(new.task, None):
         return

@@ -9,7 +9,8 @@ import asyncio
 import concurrent.futures
 import importlib
 import sys
-from typing import Any, Callable, Iterator, List, Optional, TypeVar
+from collections.abc import Callable, Iterator
+from typing import Any, TypeVar
 
 from .._worker.handlers import Cancellation, Runner, _Executor
 from .._worker.job_log import log
@@ -37,9 +38,9 @@ class DjangoRunner(Runner):
     def __init__(self, handlers: int) -> None:
         super().__init__(handlers)
         self._for_leftovers = _ClosingExecutor(1, thread_name_prefix="disqo-django")
-        self._equipped: Optional[asyncio.AbstractEventLoop] = None  # the loop that has a _ClosingExecutor
+        self._equipped: asyncio.AbstractEventLoop | None = None  # the loop that has a _ClosingExecutor
 
-    def call(self, work: Callable[[], object], key: Optional[Cancellation] = None) -> Optional[BaseException]:
+    def call(self, work: Callable[[], object], key: Cancellation | None = None) -> BaseException | None:
         if key:  # a hook goes on in the context of its task, or in that of the worker's caller
             _reset_thread()
         if _MARK in sys.modules:
@@ -51,7 +52,7 @@ class DjangoRunner(Runner):
                 _close_all()
                 _asgiref().SyncToAsync.single_thread_executor.submit(_close_all)
 
-    def _call_with_django(self, work: Callable[[], object], key: Optional[Cancellation]) -> Optional[BaseException]:
+    def _call_with_django(self, work: Callable[[], object], key: Cancellation | None) -> BaseException | None:
         """Give sync_to_async a thread for this call alone, as under ASGI.
 
         The context is not entered on the event loop. There, a cancellation could interrupt the cleanup, and asgiref
@@ -70,7 +71,7 @@ class DjangoRunner(Runner):
             # A cancelled job keeps its handler until its query ends, or each retry would take another connection.
             self._end_context(context, None if key and key.since else _CLOSE_TIME)
 
-    def _end_context(self, context: object, timeout: Optional[float]) -> None:
+    def _end_context(self, context: object, timeout: float | None) -> None:
         executors = _asgiref().SyncToAsync.context_to_thread_executor
         executor = executors.get(context)
         executors[context] = self._for_leftovers  # for coroutines that outlive their task
@@ -90,7 +91,7 @@ class DjangoRunner(Runner):
 class _ClosingExecutor(_Executor):
     """Closes the connections after each call, as of asyncio.to_thread, because all tasks share its threads."""
 
-    def submit(self, work: Callable[..., T], /, *args: Any, **kwargs: Any) -> "concurrent.futures.Future[T]":
+    def submit(self, work: Callable[..., T], /, *args: Any, **kwargs: Any) -> concurrent.futures.Future[T]:
         def call() -> T:
             _reset_thread()
             try:
@@ -131,7 +132,7 @@ def _connections() -> Iterator[Any]:
             yield handler[alias]
 
 
-def _each(treat: Callable[[Any], None], skipped: List[Any]) -> None:
+def _each(treat: Callable[[Any], None], skipped: list[Any]) -> None:
     """Treat this thread's connections. An error must not change how a task ends, so it only discards a connection."""
     for connection in _connections():
         if connection in skipped:

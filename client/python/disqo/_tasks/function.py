@@ -1,8 +1,9 @@
 """A function that is registered as a task: how its arguments and its result travel."""
 
 import inspect
+from collections.abc import Callable
 from types import SimpleNamespace
-from typing import Any, Callable, Dict, Optional, Tuple, get_type_hints
+from typing import Any, get_type_hints
 
 from .._worker.job_log import log, printable
 from ..errors import DisqoError, InvalidType, InvalidValue, UnreadableTask
@@ -19,7 +20,7 @@ class Function:
     the task is still useful to a caller that does not wait for it.
     """
 
-    def __init__(self, name: str, function: Callable[..., Any], timeout: Optional[float]) -> None:
+    def __init__(self, name: str, function: Callable[..., Any], timeout: float | None) -> None:
         self.name = name
         self.timeout = timeout
         self._function = function
@@ -66,11 +67,11 @@ class Function:
             names = getattr(inspect.unwrap(self._function), "__globals__", {})
             holder: Any = SimpleNamespace(__annotations__={"value": annotation})
             hint = get_type_hints(holder, names, {})["value"]  # with locals, typing does not use its cache
-            return codec_for(Optional[hint] if optional else hint)
+            return codec_for(hint | None if optional else hint)
 
         return JSON if annotation is inspect.Signature.empty else deferred(make)
 
-    def bind(self, args: Tuple[Any, ...], kwargs: Dict[str, Any]) -> Tuple[Dict[str, Any], Dict[str, Any]]:
+    def bind(self, args: tuple[Any, ...], kwargs: dict[str, Any]) -> tuple[dict[str, Any], dict[str, Any]]:
         """Return the arguments of a call by name: as they are, and in JSON's types. The worker adds the defaults."""
         self._warn_of_result()
         try:
@@ -81,7 +82,7 @@ class Function:
         except RecursionError:
             raise InvalidValue(f"cannot enqueue {self.name}: an argument contains itself, or is too deep") from None
 
-    def _by_name(self, args: Tuple[Any, ...], kwargs: Dict[str, Any]) -> Dict[str, Any]:
+    def _by_name(self, args: tuple[Any, ...], kwargs: dict[str, Any]) -> dict[str, Any]:
         """Signature.bind is slow, so it gets only the unusual calls and the wrong ones."""
         values = dict(zip(self._positional, args), **kwargs)
         is_complete = len(values) == len(args) + len(kwargs) and self._required <= values.keys() <= self._names
@@ -89,16 +90,16 @@ class Function:
             return values
         return self._signature.bind(*args, **kwargs).arguments
 
-    def read_args(self, args: Dict[str, Any]) -> Dict[str, Any]:
+    def read_args(self, args: dict[str, Any]) -> dict[str, Any]:
         """Return the arguments in a body as the function takes them, or raise UnreadableTask."""
         self._warn_of_result()
         try:
-            values: Dict[str, Any] = self._args.decode(args)
+            values: dict[str, Any] = self._args.decode(args)
         except (Mismatch, RecursionError) as e:
             raise UnreadableTask(f"cannot read the arguments of {self.name}: {e}") from None
         return values
 
-    def call(self, values: Dict[str, Any]) -> Any:
+    def call(self, values: dict[str, Any]) -> Any:
         """Call the function with what read_args has returned."""
         if not self._has_positional_only:
             return self._function(**values)
@@ -107,7 +108,7 @@ class Function:
         bound.apply_defaults()
         return self._function(*bound.args, **bound.kwargs)
 
-    def write_result(self, value: Any) -> Optional[bytes]:
+    def write_result(self, value: Any) -> bytes | None:
         """Return the result for a value that the function has returned."""
         if value is None or not self.has_result:
             return None
@@ -116,7 +117,7 @@ class Function:
         except Mismatch as e:
             raise InvalidType(f"cannot encode the result of {self.name}: {e}") from None
 
-    def read_result(self, result: Optional[bytes]) -> Any:
+    def read_result(self, result: bytes | None) -> Any:
         """Return the value in a job's result."""
         if not self.has_result:
             return None

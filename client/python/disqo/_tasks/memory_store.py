@@ -7,9 +7,10 @@ import itertools
 import math
 import threading
 import time
+from collections.abc import Callable, Sequence
 from concurrent.futures import ThreadPoolExecutor
 from dataclasses import dataclass, field
-from typing import Any, Callable, Dict, List, Optional, Sequence, Set, Tuple, Union, cast
+from typing import Any, cast
 
 from .._connections.keys import key_options
 from .._steps.job_links import JobLink
@@ -20,11 +21,10 @@ from .._worker.handlers import is_unfinished
 from .._worker.progress import encode
 from .._worker.reasons import describe
 from ..errors import DisqoError, InvalidValue, UnreadableTask
+from ..job import Job
 from ..results import Outcome, result_option
 from ..task_format import COUNTS, Counts, FailedTask, read_body, to_json, with_counts
-from ..verdicts import Suspended
-from ..job import Job
-from ..verdicts import Postpone
+from ..verdicts import Postpone, Suspended
 from .batch_state import BATCH_TASK, FAILED_MAX, Part, read_state
 from .declarations import Declarations, Schedule
 from .django_connections import loaded_asgiref
@@ -48,10 +48,10 @@ class Entry:
     reserved_until: float  # for its key, even if it has ended
     due: float = 0.0
     is_postponed: bool = False
-    outcome: Optional[Outcome] = None
-    delivery: Optional[Job] = None  # while it runs
-    progress: Optional[str] = None
-    batch: Optional["_Batch"] = None  # of which it is a task
+    outcome: Outcome | None = None
+    delivery: Job | None = None  # while it runs
+    progress: str | None = None
+    batch: "_Batch | None" = None  # of which it is a task
 
     def is_unfinished(self) -> bool:
         return self.outcome is None or self.outcome.status == "dead"
@@ -60,10 +60,10 @@ class Entry:
 @dataclass
 class _Batch:
     entry: Entry
-    then: Optional[Part]
-    tasks: List[Entry] = field(default_factory=list)
-    statuses: Dict[str, str] = field(default_factory=dict)  # of the tasks that have ended, by their ids
-    waiter: Optional[Entry] = None  # the task whose step it is
+    then: Part | None
+    tasks: list[Entry] = field(default_factory=list)
+    statuses: dict[str, str] = field(default_factory=dict)  # of the tasks that have ended, by their ids
+    waiter: Entry | None = None  # the task whose step it is
 
     def counts(self) -> Counts:
         statuses = list(self.statuses.values())
@@ -73,7 +73,7 @@ class _Batch:
 class _Delivery(Job):
     entry: Entry
 
-    def progress(self, text: Union[str, bytes]) -> None:
+    def progress(self, text: str | bytes) -> None:
         self.entry.progress = encode(text).decode()
 
     def is_last_try(self) -> bool:
@@ -94,7 +94,7 @@ class _MemoryLink(JobLink):
         self._entry.body = body
         return Saved.LOST if self._entry.outcome else Saved.YES
 
-    def batch_outcome(self, batch: str) -> Optional[Outcome]:
+    def batch_outcome(self, batch: str) -> Outcome | None:
         return self._store.entries[batch].outcome
 
 
@@ -119,16 +119,16 @@ class MemoryStore:
     is_captured = True
 
     def __init__(self, registry: Registry) -> None:
-        self.entries: Dict[str, Entry] = {}
+        self.entries: dict[str, Entry] = {}
         self._registry = registry
         self._lock = threading.RLock()
         self._now = 0.0
         self._order = itertools.count()
-        self._due: List[Tuple[float, int, Entry]] = []  # a heap
-        self._keys: Dict[Tuple[str, str], Entry] = {}
-        self._batches: Dict[str, _Batch] = {}
-        self._schedules: Set[str] = set()
-        self._rows: Dict[str, Callable[[], bool]] = {}  # whether the rows of these jobs have been rolled back
+        self._due: list[tuple[float, int, Entry]] = []  # a heap
+        self._keys: dict[tuple[str, str], Entry] = {}
+        self._batches: dict[str, _Batch] = {}
+        self._schedules: set[str] = set()
+        self._rows: dict[str, Callable[[], bool]] = {}  # whether the rows of these jobs have been rolled back
 
     def add(self, queue: str, body: bytes, options: Options) -> str:
         key = options.get("unique") or None
@@ -218,7 +218,7 @@ class MemoryStore:
         self.run(end=end)
         self._now = max(self._now, end)
 
-    def run(self, until: Optional[Entry] = None, end: float = math.inf) -> None:
+    def run(self, until: Entry | None = None, end: float = math.inf) -> None:
         """Run the tasks that are due by end, or until one has ended. The error of that one is only in its outcome."""
         for _ in range(_RUNS_MAX):
             entry = None if until and until.outcome else self._next(end)
@@ -231,7 +231,7 @@ class MemoryStore:
                     raise
         raise DisqoError(f"tasks have run {_RUNS_MAX:,} times: one may enqueue or postpone itself without end")
 
-    def _next(self, end: float) -> Optional[Entry]:
+    def _next(self, end: float) -> Entry | None:
         with self._lock:
             while self._due and self._due[0][0] <= end:
                 due, _, entry = heapq.heappop(self._due)
@@ -268,7 +268,7 @@ class MemoryStore:
                 self._registry.call_on_dead(job, read_body(entry.body), e, lambda hook: _complete(hook(), job))
             raise
         else:
-            option: List[Any] = result_option(entry.id, job._result)
+            option: list[Any] = result_option(entry.id, job._result)
             self._end(entry, entry.outcome or Outcome("done", option[1] if option else None))
         finally:
             entry.delivery = None
@@ -306,7 +306,7 @@ class MemoryStore:
             self.add(batch.then.queue, body.encode(), batch.then.job_options())
         self._end(batch.entry, Outcome("done", to_json(COUNTS.encode(batch.counts()))))
 
-    def find(self, queue: str, key: str) -> Optional[str]:
+    def find(self, queue: str, key: str) -> str | None:
         if not key:
             raise InvalidValue(f"a key is a text of at least one byte, not {key!r}")
         self.drop_rolled_back()
@@ -326,7 +326,7 @@ class MemoryStore:
     def cancel_key(self, queue: str, key: str) -> bool:
         return self.cancel(self.find(queue, key) or "")
 
-    def wait(self, job: str, timeout: Optional[float]) -> Outcome:
+    def wait(self, job: str, timeout: float | None) -> Outcome:
         entry = self.entries.get(job)
         if entry is None:
             return _GONE
@@ -336,7 +336,7 @@ class MemoryStore:
                              "or for the task that waits for it")
         return entry.outcome
 
-    def progress(self, job: str) -> Optional[str]:
+    def progress(self, job: str) -> str | None:
         return self.entries[job].progress if job in self.entries else None
 
     async def wait_async(self, job: str) -> Outcome:
@@ -362,7 +362,7 @@ class MemoryStore:
     def schedule(self, name: str, schedule: Schedule) -> None:
         self._schedules.add(name)
 
-    def apply(self, declarations: Declarations, app: str) -> List[str]:
+    def apply(self, declarations: Declarations, app: str) -> list[str]:
         self._schedules.update(declarations.schedules)
         return []
 
@@ -371,7 +371,7 @@ class MemoryStore:
         self._schedules.discard(name)
         return existed
 
-    def batch_counts(self, job: str) -> Optional[Counts]:
+    def batch_counts(self, job: str) -> Counts | None:
         batch = self._batches.get(job)
         return batch.counts() if batch and batch.entry.outcome is None else None
 
@@ -383,7 +383,7 @@ class MemoryStore:
                 self.cancel(task.id)
         return True
 
-    def failed_tasks(self, jobs: Sequence[str]) -> List[FailedTask]:
+    def failed_tasks(self, jobs: Sequence[str]) -> list[FailedTask]:
         return [_failed_task(self.entries[job]) for job in jobs]
 
 

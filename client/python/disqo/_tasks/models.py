@@ -5,7 +5,7 @@ import inspect
 import json
 from decimal import Decimal
 from enum import Enum
-from typing import Any, Dict
+from typing import Any
 
 from .codec import Codec, Mismatch, at, expect_exactly, step
 
@@ -52,7 +52,7 @@ def _is_version_2(cls: type) -> bool:
     return hasattr(cls, "model_validate_json")
 
 
-def _read_options(cls: Any) -> Dict[str, bool]:
+def _read_options(cls: Any) -> dict[str, bool]:
     """From version 2.11 on, pydantic can also read a field with a validation_alias by its name."""
     reads_names = _is_version_2(cls) and "by_name" in inspect.signature(cls.model_validate_json).parameters
     return {"by_alias": True, "by_name": True} if reads_names else {}
@@ -79,7 +79,7 @@ def _refuse_constant(_: str) -> None:
     raise Mismatch("must have only finite numbers: JSON has no NaN or infinity")
 
 
-def _decode(cls: Any, options: Dict[str, bool], value: Any) -> Any:
+def _decode(cls: Any, options: dict[str, bool], value: Any) -> Any:
     try:
         text = json.dumps(value)  # a strict model takes a time as text only from JSON, and validators may change a dict
         return cls.model_validate_json(text, **options) if _is_version_2(cls) else cls.parse_obj(json.loads(text))
@@ -121,7 +121,7 @@ def _compare_fields(sent: Any, arrived: Any) -> None:
             at(name, functools.partial(_compare, value), others.get(name))
 
 
-def _values(model: Any) -> Dict[str, Any]:
+def _values(model: Any) -> dict[str, Any]:
     """Return the fields of a model. In version 2, its __dict__ may also hold cached properties."""
     if not _is_version_2(type(model)):
         return dict(vars(model))

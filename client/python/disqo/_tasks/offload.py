@@ -3,9 +3,10 @@
 import asyncio
 import contextvars
 import os
+from collections.abc import Callable
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import suppress
-from typing import Callable, Dict, Set, TypeVar
+from typing import TypeVar
 
 from ..errors import NODE_FAILURES, WaitTimeout
 
@@ -21,7 +22,7 @@ class _Pool:
 
     def __init__(self, name: str) -> None:
         self._name = name
-        self._by_pid: Dict[int, ThreadPoolExecutor] = {}
+        self._by_pid: dict[int, ThreadPoolExecutor] = {}
 
     async def run(self, work: Callable[[], T]) -> T:
         executor = self._by_pid.get(os.getpid())
@@ -33,7 +34,7 @@ class _Pool:
 
 _calls = _Pool("disqo-call")
 _turns = _Pool("disqo-wait")
-_waits: Set[object] = set()
+_waits: set[object] = set()
 
 
 async def in_thread(work: Callable[[], T]) -> T:

@@ -3,13 +3,13 @@
 import math
 import time
 from datetime import datetime
-from typing import Any, Dict
+from typing import Any
 
 from .._connections.durations import seconds_of
 from ..client import SECONDS_MAX
 from ..errors import InvalidType, InvalidValue
 
-Options = Dict[str, Any]
+Options = dict[str, Any]
 
 _GROUP_MAX = 512  # bytes
 KEY_OPTIONS = ("unique", "unique_for", "replace", "max_delay")

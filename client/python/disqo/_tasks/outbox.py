@@ -5,7 +5,7 @@ import importlib
 import inspect
 import math
 import re
-from typing import Any, Dict, Tuple
+from typing import Any
 
 from .._connections.keys import key_options
 from ..errors import InvalidValue
@@ -16,7 +16,7 @@ USUAL_TABLE = "disqo_outbox"
 _COLUMNS = {"group": "group_key", "unique": "unique_key", "replace": "replaces"}  # the others have their option's name
 _DATABASES = ("postgresql", "mysql", "mariadb")  # that the relay reads, as Django and SQLAlchemy name them
 
-Row = Dict[str, Any]
+Row = dict[str, Any]
 
 
 def check_table(name: str) -> str:
@@ -85,12 +85,12 @@ def _has_outbox(database: str, is_captured: bool) -> bool:
     return database in _DATABASES
 
 
-def _for_cursor(cursor: Any, table: str, row: Row) -> Tuple[str, Tuple[Any, ...]]:
+def _for_cursor(cursor: Any, table: str, row: Row) -> tuple[str, tuple[Any, ...]]:
     statement, values = _statement(table, row, "%s", is_mysql(cursor))
     return statement, tuple(values.values())
 
 
-def _for_sqlalchemy(database: str, table: str, row: Row, is_captured: bool) -> Tuple[Any, Row]:
+def _for_sqlalchemy(database: str, table: str, row: Row, is_captured: bool) -> tuple[Any, Row]:
     sqlalchemy = importlib.import_module("sqlalchemy")
     if not _has_outbox(database, is_captured):
         return sqlalchemy.select(sqlalchemy.literal(1)), {}  # it begins a transaction, as the INSERT would
@@ -98,7 +98,7 @@ def _for_sqlalchemy(database: str, table: str, row: Row, is_captured: bool) -> T
     return sqlalchemy.text(statement), values
 
 
-def _statement(table: str, row: Row, placeholder: str, for_mysql: bool) -> Tuple[str, Row]:
+def _statement(table: str, row: Row, placeholder: str, for_mysql: bool) -> tuple[str, Row]:
     """Return an INSERT and its parameters. placeholder is a format that may have a column or its number.
 
     MySQL gets only ASCII, because a connection's character set may lack emoji. Django's does before version 5.2.

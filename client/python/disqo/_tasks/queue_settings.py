@@ -1,6 +1,7 @@
 """The keyword arguments of App.queue as the words of QSET. The broker checks their ranges and combinations."""
 
-from typing import Any, Callable, Dict
+from collections.abc import Callable
+from typing import Any
 
 from ..errors import InvalidType, InvalidValue
 from .declarations import Words
@@ -54,7 +55,7 @@ def _onexpire(name: str, value: Any) -> Words:
 
 
 _per_time = _pair(_count, "a number and a time, such as (50, 1)")
-_VALUES: Dict[str, Callable[[str, Any], Words]] = {
+_VALUES: dict[str, Callable[[str, Any], Words]] = {
     "ttl": _seconds, "retry": _seconds, "maxtries": _count, "keep": _seconds,
     "backoff": _pair(_seconds, "the first and the longest pause"),
     "maxcrashes": _count, "onexpire": _onexpire,

@@ -1,7 +1,9 @@
 """The functions and middleware of an app, and how a task passes through them."""
 
 import functools
-from typing import Any, Awaitable, Callable, ContextManager, Dict, List, Sequence, Set, TypeVar
+from collections.abc import Awaitable, Callable, Sequence
+from contextlib import AbstractContextManager
+from typing import Any, TypeVar
 
 from .._steps.link import under_way
 from .._worker.job_log import with_task
@@ -15,7 +17,7 @@ from .function import Function
 from .store import Store
 
 T = TypeVar("T")
-Middleware = Callable[[Message], ContextManager[object]]
+Middleware = Callable[[Message], AbstractContextManager[object]]
 
 
 def _around(middleware: Sequence[Middleware], message: Message, work: Callable[[], T]) -> T:
@@ -50,23 +52,23 @@ class Registry:
     def __init__(self, store: Store, outbox: str) -> None:
         self.store = store
         self.outbox = outbox  # the name of the table
-        self.functions: Dict[str, Function] = {}
-        self.foreign: Set[str] = set()  # the names of the tasks that other programs run
+        self.functions: dict[str, Function] = {}
+        self.foreign: set[str] = set()  # the names of the tasks that other programs run
         self.declarations = Declarations()
-        self.on_enqueue: List[Middleware] = []
-        self.on_run: List[Middleware] = []
-        self.on_dead: List[Callable[[Message, BaseException], object]] = []
-        self.on_start: List[Callable[[], object]] = []
-        self.on_stop: List[Callable[[], object]] = []
+        self.on_enqueue: list[Middleware] = []
+        self.on_run: list[Middleware] = []
+        self.on_dead: list[Callable[[Message, BaseException], object]] = []
+        self.on_start: list[Callable[[], object]] = []
+        self.on_stop: list[Callable[[], object]] = []
 
-    def send(self, name: str, values: Dict[str, Any], args: Dict[str, Any], add: Callable[[bytes], T]) -> T:
+    def send(self, name: str, values: dict[str, Any], args: dict[str, Any], add: Callable[[bytes], T]) -> T:
         """Call add with a task's body, inside the middleware. values and args are what Function.bind returns."""
         if not self.on_enqueue:
             return add(write_body(name, args, {}))
         message = Message(name, dict(values), {})
         return _around(self.on_enqueue, message, lambda: add(write_body(name, args, message.headers)))
 
-    async def send_async(self, name: str, values: Dict[str, Any], args: Dict[str, Any],
+    async def send_async(self, name: str, values: dict[str, Any], args: dict[str, Any],
                          add: Callable[[bytes], Awaitable[T]]) -> T:
         """Await add as send calls it."""
         message = Message(name, dict(values), {})

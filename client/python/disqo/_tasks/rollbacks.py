@@ -1,7 +1,8 @@
 """Tells disqo.testing whether a row of the outbox has been rolled back, without asking the database."""
 
 import importlib
-from typing import Any, Callable
+from collections.abc import Callable
+from typing import Any
 
 from .transactions import classes_of
 

@@ -1,14 +1,14 @@
 """The codecs for types without parts: numbers, text, times and so on."""
 
 import re
-from datetime import date, datetime, timedelta, timezone
+from datetime import UTC, date, datetime, timedelta
 from decimal import Decimal
-from typing import Any, Dict, Optional
+from typing import Any
 from uuid import UUID
 
 from .codec import Codec, Convert, Mismatch, expect, parsed
 
-_RFC_3339 = re.compile(r"(\d{4}-\d\d-\d\d)[Tt ](\d\d:\d\d:\d\d)(?:\.(\d+))?(?:[Zz]|([+-]\d\d:\d\d))")
+_RFC_3339 = re.compile(r"\d{4}-\d\d-\d\d[Tt ]\d\d:\d\d:\d\d(\.\d+)?([Zz]|[+-]\d\d:\d\d)")
 
 
 def plain(*kinds: type) -> Codec:
@@ -21,7 +21,7 @@ def plain(*kinds: type) -> Codec:
     return Codec(check, check)
 
 
-def _as_text(cls: type, write: Convert, read: Convert, kind: Optional[str] = None) -> Codec:
+def _as_text(cls: type, write: Convert, read: Convert, kind: str | None = None) -> Codec:
     return Codec(lambda value: write(expect(value, cls)),
                  lambda text: parsed(read, kind or cls.__name__, expect(text, str)))
 
@@ -31,16 +31,14 @@ def _write_time(time: datetime) -> str:
     if offset is None:
         raise Mismatch("is a naive datetime: give it a time zone, as in datetime.now(timezone.utc)")
     has_seconds = offset % timedelta(minutes=1)  # which RFC 3339 does not allow
-    return (time.astimezone(timezone.utc) if has_seconds else time).isoformat()
+    return (time.astimezone(UTC) if has_seconds else time).isoformat()
 
 
 def _read_time(text: str) -> datetime:
-    """Before Python 3.11, fromisoformat takes neither Z nor the nanoseconds that Go writes."""
-    match = _RFC_3339.fullmatch(text)
-    if not match:
+    """fromisoformat alone would also take a date, or a time without a zone."""
+    if not _RFC_3339.fullmatch(text):
         raise ValueError(text)
-    day, clock, fraction, offset = match.groups()
-    return datetime.fromisoformat(f"{day}T{clock}.{(fraction or '')[:6]:0<6}{offset or '+00:00'}")
+    return datetime.fromisoformat(text.upper())
 
 
 def _write_date(day: date) -> str:
@@ -55,7 +53,7 @@ def _finite(number: Decimal) -> Decimal:
     return number
 
 
-SCALARS: Dict[Any, Codec] = {
+SCALARS: dict[Any, Codec] = {
     type(None): plain(type(None)),
     str: plain(str),
     bool: plain(bool),

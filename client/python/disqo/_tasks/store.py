@@ -1,7 +1,8 @@
 """Where an app's tasks go: to a broker, or in a unit test to disqo.testing."""
 
 import time
-from typing import Any, Callable, Dict, List, Literal, Optional, Protocol, Sequence
+from collections.abc import Callable, Sequence
+from typing import Any, Literal, Protocol
 
 import redis
 
@@ -22,9 +23,9 @@ TaskState = Literal["queued", "delayed", "running", "retrying", "done", "dead", 
 
 _CANCEL_MAX = 500  # ids in one command
 _WAKE_TIME = 2  # seconds by which a task may outsleep its time, because a DELAY is rounded up
-_STATES: Dict[bytes, TaskState] = {
+_STATES: dict[bytes, TaskState] = {
     b"wait-repl": "queued", b"queued": "queued", b"delayed": "delayed", b"active": "running", b"dead": "dead"}
-_OUTCOMES: Dict[bytes, TaskState] = {b"done": "done", b"failed": "dead"}
+_OUTCOMES: dict[bytes, TaskState] = {b"done": "done", b"failed": "dead"}
 
 
 def repaired_id(id: str) -> str:
@@ -41,7 +42,7 @@ class Store(Protocol):
     def add(self, queue: str, body: bytes, options: Options) -> str:
         ...
 
-    def find(self, queue: str, key: str) -> Optional[str]:
+    def find(self, queue: str, key: str) -> str | None:
         ...
 
     def cancel(self, job: str) -> bool:
@@ -50,10 +51,10 @@ class Store(Protocol):
     def cancel_key(self, queue: str, key: str) -> bool:
         ...
 
-    def wait(self, job: str, timeout: Optional[float]) -> Outcome:
+    def wait(self, job: str, timeout: float | None) -> Outcome:
         ...
 
-    def progress(self, job: str) -> Optional[str]:
+    def progress(self, job: str) -> str | None:
         ...
 
     async def wait_async(self, job: str) -> Outcome:
@@ -71,19 +72,19 @@ class Store(Protocol):
     def schedule(self, name: str, schedule: Schedule) -> None:
         """Create or replace a schedule."""
 
-    def apply(self, declarations: Declarations, app: str) -> List[str]:
+    def apply(self, declarations: Declarations, app: str) -> list[str]:
         """Apply the declarations of an app, and return the names of the schedules that were removed."""
 
     def unschedule(self, name: str) -> bool:
         """Delete a schedule, and return whether it existed."""
 
-    def batch_counts(self, job: str) -> Optional[Counts]:
+    def batch_counts(self, job: str) -> Counts | None:
         """Return the current counts of a batch, or None if it has finished or is gone."""
 
     def cancel_batch(self, job: str) -> bool:
         """Cancel a batch and its unfinished tasks, and return whether the batch was unfinished."""
 
-    def failed_tasks(self, jobs: Sequence[str]) -> List[FailedTask]:
+    def failed_tasks(self, jobs: Sequence[str]) -> list[FailedTask]:
         """Return what is known about the dead tasks of a batch."""
 
 
@@ -98,7 +99,7 @@ class BrokerStore:
     def add(self, queue: str, body: bytes, options: Options) -> str:
         return self._client.add_many(queue, [body], **for_now(options))[0]
 
-    def find(self, queue: str, key: str) -> Optional[str]:
+    def find(self, queue: str, key: str) -> str | None:
         return self._client.find(queue, key)
 
     def cancel(self, job: str) -> bool:
@@ -107,10 +108,10 @@ class BrokerStore:
     def cancel_key(self, queue: str, key: str) -> bool:
         return self._client.cancel_key(queue, key)
 
-    def wait(self, job: str, timeout: Optional[float]) -> Outcome:
+    def wait(self, job: str, timeout: float | None) -> Outcome:
         return self._client.wait(job, timeout)
 
-    def progress(self, job: str) -> Optional[str]:
+    def progress(self, job: str) -> str | None:
         return self._client.progress(job)
 
     async def wait_async(self, job: str) -> Outcome:
@@ -134,7 +135,7 @@ class BrokerStore:
         is_retrying = state == "delayed" and shown.get("backing-off") and not self._is_asleep(shown)
         return "retrying" if is_retrying else state
 
-    def _is_asleep(self, shown: Dict[str, Any]) -> bool:
+    def _is_asleep(self, shown: dict[str, Any]) -> bool:
         """Whether a task that was given back with a delay sleeps, or waits for the batch of a step."""
         failed_at = shown.get("failed-at", 0) / 1000
         until = end_of_sleep(shown["body"])
@@ -155,13 +156,13 @@ class BrokerStore:
     def schedule(self, name: str, schedule: Schedule) -> None:
         send_schedule(self._client, name, schedule)
 
-    def apply(self, declarations: Declarations, app: str) -> List[str]:
+    def apply(self, declarations: Declarations, app: str) -> list[str]:
         return declarations.apply(self._client, app)
 
     def unschedule(self, name: str) -> bool:
         return bool(self._client.execute("UNSCHEDULE", name))
 
-    def batch_counts(self, job: str) -> Optional[Counts]:
+    def batch_counts(self, job: str) -> Counts | None:
         state = self._batch_state(job)
         if state is None:
             return None
@@ -187,7 +188,7 @@ class BrokerStore:
         return is_cancelled
 
     @own_errors()
-    def _batch_state(self, job: str, even_deleted: bool = False) -> Optional[State]:
+    def _batch_state(self, job: str, even_deleted: bool = False) -> State | None:
         """Return the state of a batch that has not ended."""
         shown = self._client._show_at_owner(job)
         is_wanted = even_deleted and shown.get("outcome") == b"deleted" and _batch_in(shown)
@@ -198,7 +199,7 @@ class BrokerStore:
             raise InvalidValue(f"job {job} is not a batch, but the task {body.task}")
         return read_state(body.args)
 
-    def failed_tasks(self, jobs: Sequence[str]) -> List[FailedTask]:
+    def failed_tasks(self, jobs: Sequence[str]) -> list[FailedTask]:
         return [_failed_task(job, reply) for job, reply in zip(jobs, show_each(self._client, jobs, "CLUSTER"))]
 
 
@@ -215,7 +216,7 @@ def _failed_task(job: str, reply: Any) -> FailedTask:
     return FailedTask(job, int(number) if number.isdigit() else None, body.task, body.args, reason)
 
 
-def _batch_in(shown: Dict[str, Any]) -> Optional[Body]:
+def _batch_in(shown: dict[str, Any]) -> Body | None:
     """Return the body of a job if it is a batch."""
     try:
         body = read_body(shown["body"])
@@ -224,7 +225,7 @@ def _batch_in(shown: Dict[str, Any]) -> Optional[Body]:
     return body if body.task == BATCH_TASK else None
 
 
-def _is_batch_under_way(shown: Dict[str, Any]) -> bool:
+def _is_batch_under_way(shown: dict[str, Any]) -> bool:
     """Its worker postpones a batch before it first saves the state."""
     body = _batch_in(shown)
     return body is not None and bool(body.args.get("changed") or (shown.get("backing-off") and not shown["tries"]))

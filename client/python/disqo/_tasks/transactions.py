@@ -2,7 +2,7 @@
 
 import enum
 import inspect
-from typing import Any, Set
+from typing import Any
 
 from ..errors import InvalidType
 
@@ -39,7 +39,7 @@ _SOURCES = {  # of connections. Some have an execute, which would commit the row
 _MYSQL_DRIVERS = ("pymysql.", "MySQLdb.", "aiomysql.", "asyncmy.", "mysql.")
 
 
-def classes_of(value: Any) -> Set[str]:
+def classes_of(value: Any) -> set[str]:
     """Return the classes of a value as "package.Class". Unlike type(), __class__ sees through a tracer's proxy."""
     return {f"{str(base.__module__).partition('.')[0]}.{base.__name__}" for base in value.__class__.__mro__}
 

@@ -2,11 +2,11 @@
 
 import dataclasses
 import functools
-import sys
 import types
 from collections import abc
+from collections.abc import Collection
 from enum import Enum
-from typing import Any, Collection, Dict, NoReturn, Optional, Tuple, Union, get_args, get_origin, get_type_hints
+from typing import Any, NoReturn, Tuple, Union, get_args, get_origin, get_type_hints
 
 from .codec import Codec, Mismatch, deferred, expect, expect_exactly, parsed
 from .containers import JSON, SUPPORTED, dict_of, list_of, record, row, tuple_of
@@ -14,7 +14,7 @@ from .models import is_model, model_codec
 from .scalars import SCALARS, plain
 
 _NONE: type = type(None)
-_UNIONS = (Union, getattr(types, "UnionType", Union))  # X | Y is new in Python 3.10
+_UNIONS = (Union, types.UnionType)  # the origins of Optional[X] and of X | None
 _QUALIFIERS = ("Required", "NotRequired", "ReadOnly")  # of a key in a TypedDict
 
 
@@ -79,7 +79,7 @@ def _union(annotation: Any) -> Codec:
 def _literal(choices: Collection[Any]) -> Codec:
     pairs = [(choice, choice.value if isinstance(choice, Enum) else choice) for choice in choices]
 
-    def find(side: int, value: Any) -> Tuple[Any, Any]:
+    def find(side: int, value: Any) -> tuple[Any, Any]:
         for pair in pairs:
             choice = pair[side]
             if value == choice and type(value) is type(choice):
@@ -95,7 +95,7 @@ def _tuple(annotation: Any) -> Codec:
         return tuple_of(JSON)
     if members[1:] == (...,):
         return tuple_of(codec_for(members[0]))
-    return row([codec_for(member) for member in members if member != ()])  # Tuple[()] before Python 3.11
+    return row([codec_for(member) for member in members])
 
 
 def _class(cls: type) -> Codec:
@@ -125,16 +125,14 @@ def _dataclass(cls: type) -> Codec:
                  codec.parts)
 
 
-def _hints(cls: type) -> Dict[str, Any]:
+def _hints(cls: type) -> dict[str, Any]:
     """Return the annotations of a class with their _QUALIFIERS. A class in a function can name itself too."""
-    extras = {"include_extras": True} if sys.version_info >= (3, 9) else {}
-    return get_type_hints(cls, None, {cls.__name__: cls}, **extras)
+    return get_type_hints(cls, None, {cls.__name__: cls}, include_extras=True)
 
 
-def _typed_dict(cls: type) -> Codec:
+def _typed_dict(cls: Any) -> Codec:
     hints = _hints(cls)
-    by_total = getattr(cls, "__required_keys__", ())  # Python 3.8 does not record them, so any key may be missing
-    required = {name for name, hint in hints.items() if _is_required(hint, name in by_total)}
+    required = {name for name, hint in hints.items() if _is_required(hint, name in cls.__required_keys__)}
     codec = record({name: codec_for(hint) for name, hint in hints.items()}, required)
 
     def encode(value: Any) -> Any:
@@ -146,7 +144,7 @@ def _typed_dict(cls: type) -> Codec:
     return codec._replace(encode=encode)
 
 
-def _is_required(hint: Optional[Any], by_total: bool) -> bool:
+def _is_required(hint: Any | None, by_total: bool) -> bool:
     """Whether a TypedDict needs a key. The class itself misses a qualifier in an annotation that is a string."""
     while hint is not None:
         form = _form(get_origin(hint))

@@ -1,12 +1,12 @@
 """The worker of an app."""
 
-import concurrent.futures
 import contextlib
 import dataclasses
 import functools
 import os
 import time
-from typing import Any, Callable, NoReturn, Optional, Sequence, Union
+from collections.abc import Callable, Sequence
+from typing import Any, NoReturn
 
 from .._command.culprits import Culprits
 from .._steps.job_links import WorkerLink
@@ -34,10 +34,10 @@ class TaskWorker(Worker):
 
     _runner_class = DjangoRunner
 
-    def __init__(self, client: Client, queues: Union[str, Sequence[str]], registry: Registry, **options: Any) -> None:
+    def __init__(self, client: Client, queues: str | Sequence[str], registry: Registry, **options: Any) -> None:
         super().__init__(client, queues, self._run_task, **options)
         self._registry = registry
-        self._culprits: Optional[Culprits] = None  # of its supervisor
+        self._culprits: Culprits | None = None  # of its supervisor
         self._follower = Follower(client)
         self._endings.runs_tasks = True
 
@@ -67,7 +67,7 @@ class TaskWorker(Worker):
         work = hook()
         try:
             self._runner.complete(work, None, max(0, self._shift.exit_by() - time.monotonic()))
-        except concurrent.futures.TimeoutError as e:
+        except TimeoutError as e:
             raise TimeoutError(str(e) or "it has not ended in time") from e
 
     def _identify(self, job: Job) -> None:
@@ -117,7 +117,7 @@ class TaskWorker(Worker):
         """Return a job's task for metrics, or "" for an unknown one: its name could be anything."""
         return job._task if job._task and (job._task in self._registry.functions or job._task == BATCH_TASK) else ""
 
-    def _time_limit_of(self, job: Job) -> Optional[float]:
+    def _time_limit_of(self, job: Job) -> float | None:
         function = self._registry.functions.get(job._task or "")
         return (function.timeout or self._time_limit) if function else None
 

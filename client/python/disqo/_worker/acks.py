@@ -3,7 +3,8 @@
 import functools
 import threading
 import time
-from typing import Any, Callable, List, NamedTuple, Optional, Sequence, Tuple
+from collections.abc import Callable, Sequence
+from typing import Any, NamedTuple
 
 from .._connections.node import Command
 from ..client import Client
@@ -18,7 +19,7 @@ _SENDERS_MAX = 16  # each has a thread and a connection
 class Refill(NamedTuple):
     """How the handler of a finished job gets its next one."""
 
-    plan: Callable[[int], Optional[Fetch]]
+    plan: Callable[[int], Fetch | None]
     """Returns the fetch for so many handlers, or None if the worker may not fetch now."""
     until: float
     """The time.monotonic() after which the handler no longer waits for the report."""
@@ -34,7 +35,7 @@ class Success(NamedTuple):
     """Is called when the report is over. It must not wait."""
     result: Command = ()
     """The option of ACKJOB."""
-    refill: Optional[Refill] = None
+    refill: Refill | None = None
 
 
 class Acks:
@@ -50,7 +51,7 @@ class Acks:
         self._threads = threads
         self._senders_max = senders_max
         self._lock = threading.Lock()
-        self._waiting: List[Success] = []
+        self._waiting: list[Success] = []
         self._senders = 0
         self._collectors = 0  # the senders that will look at _waiting before they wait for the broker
 
@@ -84,7 +85,7 @@ class Acks:
                 self._collectors += 1
             self._settle(batch, accepted, start_jobs)
 
-    def _settle(self, batch: List[Success], accepted: List[bool], start_jobs: Optional[Work]) -> None:
+    def _settle(self, batch: list[Success], accepted: list[bool], start_jobs: Work | None) -> None:
         for success, is_accepted in zip(batch, accepted):
             if is_accepted:
                 self._client._release(success.delivery)
@@ -94,7 +95,7 @@ class Acks:
         if start_jobs:
             start_jobs()
 
-    def _exchange(self, batch: List[Success]) -> Tuple[List[bool], Optional[Work]]:
+    def _exchange(self, batch: list[Success]) -> tuple[list[bool], Work | None]:
         """Try once to report jobs. Return which were accepted, and a function that starts the fetched ones."""
         if not all([self._leases.end_own(success.delivery) for success in batch]):
             return [False] * len(batch), None  # after a fork
@@ -122,14 +123,14 @@ class Acks:
             success.then()
 
 
-def _commands(batch: Sequence[Success]) -> List[Command]:
+def _commands(batch: Sequence[Success]) -> list[Command]:
     """Return an ACKJOB for each job with a result, and then one for all others."""
-    commands: List[Command] = [("ACKJOB", _id(success), *success.result) for success in batch if success.result]
+    commands: list[Command] = [("ACKJOB", _id(success), *success.result) for success in batch if success.result]
     plain = [_id(success) for success in batch if not success.result]
     return [*commands, ("ACKJOB", *plain)] if plain else commands
 
 
-def _accepted(batch: Sequence[Success], replies: List[Any]) -> List[bool]:
+def _accepted(batch: Sequence[Success], replies: list[Any]) -> list[bool]:
     """Return for each job whether its command of _commands has succeeded."""
     of_results = iter(replies)
     return [not isinstance(next(of_results) if success.result else replies[-1], Exception) for success in batch]

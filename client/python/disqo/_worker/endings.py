@@ -4,8 +4,8 @@ import math
 import os
 import time
 import traceback
+from collections.abc import Callable, Sequence
 from contextlib import suppress
-from typing import Callable, Optional, Sequence
 
 from .._steps.journal import Ending
 from ..client import Client
@@ -39,7 +39,7 @@ class Endings:
     def __init__(self, client: Client, leases: Leases, log_outcomes: bool) -> None:
         self.finds_deaths = False
         self.runs_tasks = False
-        self.count: Optional[Callable[[Job, str, float], None]] = None  # gets each run with its outcome and seconds
+        self.count: Callable[[Job, str, float], None] | None = None  # gets each run with its outcome and seconds
         self._client = client
         self._leases = leases
         self._log_outcomes = log_outcomes
@@ -51,7 +51,7 @@ class Endings:
         if self._log_outcomes:
             log.info("%s: try %d %s after %.3f s", job._subject, job.tries + 1, outcome, seconds)
 
-    def refuse(self, job: Job, earlier: Optional[Entry]) -> None:
+    def refuse(self, job: Job, earlier: Entry | None) -> None:
         """Give back a job that has not started. earlier is a run of it that still occupies a handler."""
         if earlier is None:
             give_back(self._leases, job.delivery)
@@ -67,7 +67,7 @@ class Endings:
         self.note(job, INTERRUPTED, seconds)
         give_back(self._leases, job.delivery, job._body_for_nack())
 
-    def suspension(self, job: Job, ending: Ending, seconds: float) -> Optional[DisqoError]:
+    def suspension(self, job: Job, ending: Ending, seconds: float) -> DisqoError | None:
         """Report a task whose steps have ended the delivery. Return the error with which it must fail instead."""
         try:
             suspend(self._leases, job.delivery, ending.seconds, ending.yields, job._body_for_nack())

@@ -2,7 +2,7 @@
 
 import time
 from enum import Enum, auto
-from typing import Any, Dict, NoReturn, Optional
+from typing import Any, NoReturn
 
 from .._connections.node import Command
 from .._steps.state import end_of_sleep
@@ -33,20 +33,20 @@ def pause(tries: int) -> int:
     return min(1 << min(tries - 1, _PAUSE_MAX.bit_length()), _PAUSE_MAX) if tries else 0
 
 
-def fail(client: Client, leases: Leases, delivery: str, tries: int, reason: str, body: Optional[Text] = None) -> bool:
+def fail(client: Client, leases: Leases, delivery: str, tries: int, reason: str, body: Text | None = None) -> bool:
     """End a try, and return whether the broker has counted it. The job comes again after its back-off, or a pause."""
     job = show(client, delivery) if pause(tries) else None
     return _nack(leases, delivery, ("NACK", *_backoff(job, tries), "REASON", shorten(reason)), _changes(body))
 
 
-def _backoff(job: Optional[Dict[str, Any]], tries: int) -> Command:
+def _backoff(job: dict[str, Any] | None, tries: int) -> Command:
     """Return the option of NACK for a failure of a job with these fields."""
     seconds = pause(tries)
     has_backoff = job and job["backoff-base"]
     return ["DELAY", str(seconds)] if seconds and not has_backoff else []
 
 
-def _overdue(job: Dict[str, Any]) -> float:
+def _overdue(job: dict[str, Any]) -> float:
     """Return the seconds since a job was due or has woken, by the broker's clock if that has noted the delivery."""
     now = job["delivered-at"] / 1e3 if "delivered-at" in job else time.time()
     return float(now - max(job["ctime"] / 1e9 + job["delay"], end_of_sleep(job["body"])))
@@ -72,12 +72,12 @@ def bury(leases: Leases, delivery: str, reason: str) -> bool:
     return leases.finish(delivery, "BURY", "REASON", shorten(reason))
 
 
-def give_back(leases: Leases, delivery: str, body: Optional[Text] = None) -> None:
+def give_back(leases: Leases, delivery: str, body: Text | None = None) -> None:
     """Return a job that was cancelled or never started. That uses up no try."""
     _nack(leases, delivery, ("NACK", "FREE"), _changes(body))
 
 
-def suspend(leases: Leases, delivery: str, seconds: int, yield_place: bool, body: Optional[Text]) -> None:
+def suspend(leases: Leases, delivery: str, seconds: int, yield_place: bool, body: Text | None) -> None:
     """Return a task with its steps, and let it outlive its sleep. The error is a DisqoError if the broker refuses."""
     def refuse(refusal: Exception) -> NoReturn:
         raise DisqoError(f"the steps could not be saved: {refusal}") from refusal
@@ -94,7 +94,7 @@ def put_off(leases: Leases, delivery: str, seconds: int) -> None:
 
 
 def postpone(client: Client, leases: Leases, delivery: str, tries: int, seconds: int, group: bool,
-             body: Optional[Text] = None, yield_place: bool = False, before_burial: Optional[Work] = None) -> Fate:
+             body: Text | None = None, yield_place: bool = False, before_burial: Work | None = None) -> Fate:
     """Let a job come again later without using up a try. With group, its whole group waits."""
     seconds = min(max(seconds, 1) if group else seconds, SECONDS_MAX - 1)
     command: Command = ("NACK", *(["GROUP"] if group else []), "DELAY", seconds, "FREE")
@@ -102,7 +102,7 @@ def postpone(client: Client, leases: Leases, delivery: str, tries: int, seconds:
 
 
 def retry(client: Client, leases: Leases, delivery: str, tries: int, seconds: int, reason: str,
-          body: Optional[Text], before_burial: Optional[Work] = None) -> Fate:
+          body: Text | None, before_burial: Work | None = None) -> Fate:
     """End a try, and let the job come again after so many seconds."""
     seconds = min(seconds, SECONDS_MAX - 1)
     command: Command = ("NACK", "DELAY", seconds, "REASON", shorten(reason))
@@ -110,7 +110,7 @@ def retry(client: Client, leases: Leases, delivery: str, tries: int, seconds: in
 
 
 def _delay(client: Client, leases: Leases, delivery: str, tries: int, seconds: int, command: Command,
-           body: Optional[Text], before_burial: Optional[Work], yield_place: bool = False) -> Fate:
+           body: Text | None, before_burial: Work | None, yield_place: bool = False) -> Fate:
     """Send a NACK with a DELAY of so many seconds.
 
     A job that would expire meanwhile gets a new TTL, unless its producer has set a deadline of less than the default
@@ -133,7 +133,7 @@ def _delay(client: Client, leases: Leases, delivery: str, tries: int, seconds: i
     return Fate.GIVEN_BACK if heard else Fate.UNCHANGED
 
 
-def _changes(body: Optional[Text], yield_place: bool = False) -> Command:
+def _changes(body: Text | None, yield_place: bool = False) -> Command:
     """Return the options of NACK that change a job."""
     place = ["YIELD"] if yield_place else []
     return place if body is None else (*place, "BODY", body)
@@ -149,7 +149,7 @@ def _nack(leases: Leases, delivery: str, command: Command, changes: Command) -> 
     return leases.finish(delivery, *command, *changes, otherwise=unchanged if changes else None)
 
 
-def _replace(client: Client, delivery: str, job: Dict[str, Any], tries: int, seconds: int) -> Command:
+def _replace(client: Client, delivery: str, job: dict[str, Any], tries: int, seconds: int) -> Command:
     """Add a job's successor, and return the command that ends the delivery."""
     try:
         _add_successor(client, job, tries, seconds)
@@ -170,7 +170,7 @@ def _has_deadline(job: bytes) -> bool:
     return _ttl_minutes(job) < USUAL_TTL // 60
 
 
-def _add_successor(client: Client, job: Dict[str, Any], tries: int, seconds: int) -> None:
+def _add_successor(client: Client, job: dict[str, Any], tries: int, seconds: int) -> None:
     client.add(
         job["queue"], job["body"], delay=seconds, retry=job["retry"], priority=job["priority"], replicate=job["repl"],
         maxtries=max(1, job["max-tries"] - tries) if job["max-tries"] else None,
@@ -179,7 +179,7 @@ def _add_successor(client: Client, job: Dict[str, Any], tries: int, seconds: int
         unique=b"%s:%d:postponed" % (job["id"], job.get("kicks", 0)), unique_for=_KEY_TIME)
 
 
-def show(client: Client, delivery: str) -> Optional[Dict[str, Any]]:
+def show(client: Client, delivery: str) -> dict[str, Any] | None:
     """Return the fields of a job, or None if no node shows them."""
     try:
         job = client._show_copy(delivery.partition(":")[0])

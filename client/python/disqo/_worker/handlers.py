@@ -7,10 +7,10 @@ import os
 import threading
 import time
 import traceback
-from collections.abc import AsyncGenerator, Generator
+from collections.abc import AsyncGenerator, Awaitable, Callable, Generator, Iterator
 from contextlib import contextmanager, suppress
 from contextvars import Context, ContextVar
-from typing import Any, Awaitable, Callable, Dict, Iterator, List, Optional, Set, Tuple, TypeVar
+from typing import Any, TypeVar
 
 from .job_log import keep_enabled
 from .process import exit_if_child
@@ -21,8 +21,8 @@ _CLOSE_TIME = 1.0  # seconds for the tasks that handlers have left behind
 _HELD_UP_TIME = 0.5  # seconds without a turn of the event loop, after which other coroutines are not to blame
 _SUSPENDABLE = inspect.CO_GENERATOR | inspect.CO_COROUTINE | inspect.CO_ASYNC_GENERATOR
 
-_awaited_jobs: "ContextVar[List[str]]" = ContextVar("disqo_awaited_jobs")  # of the Runner that called this handler
-_thread_calls: "ContextVar[Set[concurrent.futures.Future[Any]]]" = ContextVar("disqo_thread_calls")  # of this handler
+_awaited_jobs: ContextVar[list[str]] = ContextVar("disqo_awaited_jobs")  # of the Runner that called this handler
+_thread_calls: ContextVar[set[concurrent.futures.Future[Any]]] = ContextVar("disqo_thread_calls")  # of this handler
 
 
 @contextmanager
@@ -51,7 +51,7 @@ class Cancellation(threading.Event):
     seen = False
     interrupts = False
     """Whether the job's coroutine gets CancelledError too."""
-    since: Optional[float] = None
+    since: float | None = None
     """The time.monotonic() when it was set. Reading this does not count as having seen it."""
 
     def set(self) -> None:
@@ -61,7 +61,7 @@ class Cancellation(threading.Event):
     def is_set(self) -> bool:
         return self._note(super().is_set())
 
-    def wait(self, timeout: Optional[float] = None) -> bool:
+    def wait(self, timeout: float | None = None) -> bool:
         return self._note(super().wait(timeout))
 
     def _note(self, is_set: bool) -> bool:
@@ -73,7 +73,7 @@ class Cancellation(threading.Event):
 class _Executor(concurrent.futures.ThreadPoolExecutor):
     """Notes the calls that a coroutine makes in threads, as with asyncio.to_thread. Cancelling it does not end them."""
 
-    def submit(self, work: Callable[..., T], /, *args: Any, **kwargs: Any) -> "concurrent.futures.Future[T]":
+    def submit(self, work: Callable[..., T], /, *args: Any, **kwargs: Any) -> concurrent.futures.Future[T]:
         def call() -> T:  # run_in_executor would leave the context variables of one job in the thread for the next
             return Context().run(work, *args, **kwargs)
 
@@ -91,23 +91,23 @@ class Runner:
     """
 
     def __init__(self, handlers: int) -> None:
-        self.awaited_jobs: List[str] = []  # for which handlers are in Client.wait now
+        self.awaited_jobs: list[str] = []  # for which handlers are in Client.wait now
         self._threads_max = min(32, (os.cpu_count() or 1) + 4) + handlers  # asyncio's own, and one for each stuck call
         self._lock = threading.Lock()
-        self._loop: Optional[asyncio.AbstractEventLoop] = None
-        self._thread: Optional[threading.Thread] = None
-        self._tasks: "Dict[asyncio.Task[Any], bool]" = {}  # with whether they have been interrupted
-        self._keys: "Dict[asyncio.Task[Any], object]" = {}  # by which interrupt() finds the tasks
-        self._on_loop: "Dict[concurrent.futures.Future[Any], object]" = {}  # also keys whose task has not started
-        self._asked: Optional[float] = None  # time.monotonic() of a callback that the loop has not run yet
+        self._loop: asyncio.AbstractEventLoop | None = None
+        self._thread: threading.Thread | None = None
+        self._tasks: dict[asyncio.Task[Any], bool] = {}  # with whether they have been interrupted
+        self._keys: dict[asyncio.Task[Any], object] = {}  # by which interrupt() finds the tasks
+        self._on_loop: dict[concurrent.futures.Future[Any], object] = {}  # also keys whose task has not started
+        self._asked: float | None = None  # time.monotonic() of a callback that the loop has not run yet
 
-    def call(self, work: Callable[[], object], key: Optional[Cancellation] = None) -> Optional[BaseException]:
+    def call(self, work: Callable[[], object], key: Cancellation | None = None) -> BaseException | None:
         """Call a function, and wait for the work that it returns. Return its error, or None.
 
         key is the cancellation of the job if the function is its handler. See complete().
         """
         _awaited_jobs.set(self.awaited_jobs)
-        calls: "Set[concurrent.futures.Future[Any]]" = set()
+        calls: set[concurrent.futures.Future[Any]] = set()
         _thread_calls.set(calls)
         pid = os.getpid()
         error = None
@@ -123,7 +123,7 @@ class Runner:
             concurrent.futures.wait(calls.copy())  # or each retry would leave another thread behind
         return error
 
-    def complete(self, value: Any, key: object, timeout: Optional[float] = None) -> Any:
+    def complete(self, value: Any, key: object, timeout: float | None = None) -> Any:
         """If a handler has returned unfinished work, such as a coroutine, wait for it. Return the final value.
 
         A coroutine gets CancelledError after interrupt(key), even if that was called before it started.
@@ -151,7 +151,7 @@ class Runner:
                 raise TypeError("the handler has returned a generator, whose code has not run: remove its yield")
         return value
 
-    async def _await(self, work: Awaitable[Any], key: object) -> Tuple[Any, Optional[BaseException]]:
+    async def _await(self, work: Awaitable[Any], key: object) -> tuple[Any, BaseException | None]:
         pid, task = os.getpid(), asyncio.current_task()
         assert task is not None
         self._tasks[task] = False
@@ -194,7 +194,7 @@ class Runner:
             if matches(key) and not task.get_loop().is_closed():
                 task.get_loop().call_soon_threadsafe(self._interrupt, task)
 
-    def _interrupt(self, task: "asyncio.Task[Any]") -> None:
+    def _interrupt(self, task: asyncio.Task[Any]) -> None:
         if task in self._tasks:
             self._tasks[task] = task.cancel()
 
@@ -238,7 +238,7 @@ def _run(loop: asyncio.AbstractEventLoop) -> None:
     loop.close()
 
 
-def clear_frames(error: Optional[BaseException]) -> None:
+def clear_frames(error: BaseException | None) -> None:
     """Free the local variables in the tracebacks of a handler's error and its causes. The tracebacks stay readable.
 
     A frame that refers to the error makes a cycle, and the garbage collector does not know how large the objects are.
@@ -251,8 +251,8 @@ def clear_frames(error: Optional[BaseException]) -> None:
         if not isinstance(error, BaseException) or id(error) in seen:
             continue
         seen.add(id(error))
-        members = getattr(error, "exceptions", None) if "Group" in type(error).__name__ else None
-        errors += [error.__cause__, error.__context__, *(members if isinstance(members, tuple) else ())]
+        members = error.exceptions if isinstance(error, BaseExceptionGroup) else ()
+        errors += [error.__cause__, error.__context__, *members]
         caller = None
         for frame, _ in traceback.walk_tb(error.__traceback__):
             has_ended = not frame.f_code.co_flags & _SUSPENDABLE or Runner._await.__code__ in (caller, frame.f_code)

@@ -3,7 +3,7 @@
 import collections
 import logging
 import re
-from typing import Iterable, Optional
+from collections.abc import Iterable
 
 log = logging.getLogger("disqo")
 
@@ -28,7 +28,7 @@ def task_prefix(delivery: str) -> str:
     return f"task {printable(delivery.task)}: " if isinstance(delivery, TaskDelivery) else ""
 
 
-def with_task(delivery: str, task: Optional[str]) -> str:
+def with_task(delivery: str, task: str | None) -> str:
     """Return an id:token for which task_prefix knows the task."""
     if task is None:
         return delivery

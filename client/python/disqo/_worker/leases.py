@@ -4,7 +4,7 @@ import math
 import os
 import threading
 import time
-from typing import Callable, Dict, List, Optional, Sequence, Set, Union
+from collections.abc import Callable, Sequence
 
 from .._connections.node import ANSWER_TIME, KEEPALIVE_TIME, Command
 from .._connections.pauses import pauses
@@ -77,18 +77,18 @@ class Leases:
 
     def __init__(self, client: Client) -> None:
         self._client = client
-        self._inherited: Set[str] = set()  # the jobs of the parent process
+        self._inherited: set[str] = set()  # the jobs of the parent process
         self._reset()
 
     def _reset(self) -> None:
         self._pid = os.getpid()
         self._last_attempt = threading.Event()
         self._changed = threading.Condition()
-        self._leases: Dict[str, Lease] = {}
-        self._beating: Set[str] = set()
+        self._leases: dict[str, Lease] = {}
+        self._beating: set[str] = set()
         self._wakes = math.inf  # when the thread looks at the leases again
         self._closed = False
-        self._thread: Optional[threading.Thread] = None
+        self._thread: threading.Thread | None = None
 
     def _notice_fork(self) -> None:
         """In a child process, leave the jobs, the lock and the thread to the parent."""
@@ -134,7 +134,7 @@ class Leases:
         self.end(job)
         return job not in self._inherited
 
-    def finish(self, job: str, *command: Union[str, bytes, int], otherwise: Optional[Fallback] = None) -> bool:
+    def finish(self, job: str, *command: str | bytes | int, otherwise: Fallback | None = None) -> bool:
         """Send how a job ended to one node after another until one answers. Return whether that changed the job.
 
         A success goes without the token, so that it counts even if it is late. It is repeated until stop_repeating(),
@@ -154,7 +154,7 @@ class Leases:
         finally:
             self._client._release(job)
 
-    def _tell(self, job: str, target: str, until: float, command: Command, otherwise: Optional[Fallback]) -> bool:
+    def _tell(self, job: str, target: str, until: float, command: Command, otherwise: Fallback | None) -> bool:
         waits = pauses(_REPORT_PAUSE_MAX)
         while True:
             wait = next(waits)
@@ -224,14 +224,14 @@ class Leases:
             left = min((lease.sure_until - asked for lease in due if lease.sure_until > asked), default=ANSWER_TIME)
             self._note(due, asked, self._renew(due, max(_BEAT_TIME_MIN, min(left / 2, ANSWER_TIME))))
 
-    def _renew(self, leases: List[Lease], limit: float) -> List[object]:
+    def _renew(self, leases: list[Lease], limit: float) -> list[object]:
         """Send WORKING, and return the replies."""
         now = time.monotonic()
         with self._changed:
             commands = [("WORKING", lease.job, *lease.progress.option(now)) for lease in leases]
         return self._client._tell_each(commands, limit)
 
-    def _wait(self) -> List[Lease]:
+    def _wait(self) -> list[Lease]:
         """Wait until leases are due, and return them; none if the thread should end."""
         with self._changed:
             while not self._closed:
@@ -247,7 +247,7 @@ class Leases:
             self._thread = None
             return []
 
-    def _note(self, due: List[Lease], asked: float, replies: List[object]) -> None:
+    def _note(self, due: list[Lease], asked: float, replies: list[object]) -> None:
         lost = []
         with self._changed:
             self._beating = set()

@@ -5,12 +5,13 @@ import signal
 import sys
 import threading
 import traceback
+from collections.abc import Callable, Iterator
 from contextlib import contextmanager
-from typing import Any, Callable, Iterator, List, Optional
+from typing import Any
 
 _SIGNALS = (signal.SIGTERM, signal.SIGINT)
 
-_restorers: List[Callable[[], None]] = []  # of the handlers that are installed now
+_restorers: list[Callable[[], None]] = []  # of the handlers that are installed now
 _forking = threading.local()  # mask is the thread's signal mask before its fork
 
 
@@ -70,7 +71,7 @@ def _restore_signals() -> None:
 os.register_at_fork(before=_block_signals, after_in_parent=_unblock_signals, after_in_child=_restore_signals)
 
 
-def exit_if_child(worker_pid: int, error: Optional[BaseException]) -> None:
+def exit_if_child(worker_pid: int, error: BaseException | None) -> None:
     """End this process as Python would, if it is a fork that has left its handler. The job is its parent's."""
     if os.getpid() == worker_pid:
         return
@@ -79,7 +80,7 @@ def exit_if_child(worker_pid: int, error: Optional[BaseException]) -> None:
         if error is None:
             status = 0
         elif not isinstance(error, SystemExit):
-            traceback.print_exception(type(error), error, error.__traceback__)
+            traceback.print_exception(error)
         elif error.code is None or isinstance(error.code, int):
             status = (error.code or 0) & 0xFF
         else:

@@ -1,7 +1,6 @@
 """What a handler says about how far it is. The text travels with the renewals of its lease."""
 
 import math
-from typing import Optional, Union
 
 from .._connections.node import Command
 from ..errors import InvalidType
@@ -10,7 +9,7 @@ _BYTES_MAX = 512
 _CHANGE_PAUSE = 1.0  # seconds between two texts
 
 
-def encode(text: Union[str, bytes]) -> bytes:
+def encode(text: str | bytes) -> bytes:
     """Return as much of a text as the broker takes, without splitting a character."""
     if isinstance(text, bytes):
         text = text.decode(errors="replace")
@@ -23,8 +22,8 @@ class Progress:
     """The text of one delivery. The lock of its Leases guards it."""
 
     def __init__(self) -> None:
-        self.latest: Optional[bytes] = None
-        self._sent: Optional[bytes] = None
+        self.latest: bytes | None = None
+        self._sent: bytes | None = None
         self._change_at = 0.0  # time.monotonic() from which another text may be sent
 
     def due(self) -> float:

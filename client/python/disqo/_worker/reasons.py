@@ -2,7 +2,6 @@
 
 import re
 import traceback
-from typing import Optional
 
 from .._connections.node import Command
 
@@ -28,7 +27,7 @@ def trace_of(error: object) -> str:
     if not isinstance(error, BaseException) or error.__traceback__ is None:
         return ""
     try:
-        return "".join(traceback.format_exception(type(error), error, error.__traceback__))
+        return "".join(traceback.format_exception(error))
     except Exception:  # it reads attributes of the error, which can raise anything
         return "".join(traceback.format_tb(error.__traceback__))
 
@@ -58,7 +57,7 @@ def shorten(reason: str) -> bytes:
     return _cut(_encode(reason), _BYTES_MAX)
 
 
-def with_short_reason(command: Command, refusal: Exception) -> Optional[Command]:
+def with_short_reason(command: Command, refusal: Exception) -> Command | None:
     """Return a command with only the start of its reason, if a node with a small max-job-size has refused that."""
     for i, (option, text) in enumerate(zip(command, command[1:])):
         if option not in ("REASON", "FAILED") or not isinstance(text, bytes):

@@ -3,8 +3,8 @@
 import math
 import threading
 import time
+from collections.abc import Callable
 from dataclasses import dataclass
-from typing import Callable, Dict, List, Optional, Tuple
 
 from ..job import Job
 from .handlers import Cancellation
@@ -32,9 +32,9 @@ class Entry:
     replaced: bool = False  # its report is being repeated, and the job that came with the refusal has its handler
     started: float = math.inf  # time.monotonic() when its handler was called
     deadline: float = math.inf  # time.monotonic() of its time limit
-    overrun: Optional[TimeoutError] = None  # is set at the time limit, whose thread then reports the failure
-    overrun_reported: Optional[threading.Event] = None  # exists from then on
-    earlier: "Optional[Entry]" = None  # a run of the same job, because of which this delivery goes back
+    overrun: TimeoutError | None = None  # is set at the time limit, whose thread then reports the failure
+    overrun_reported: threading.Event | None = None  # exists from then on
+    earlier: "Entry | None" = None  # a run of the same job, because of which this delivery goes back
     has_come_again: bool = False  # while its handler ran
 
     @property
@@ -53,7 +53,7 @@ class Entry:
         return self.handling and self.overrun is not None and time.monotonic() > self.deadline + _STUCK_TIME
 
 
-Entries = Dict[Job, Entry]
+Entries = dict[Job, Entry]
 
 
 class Roster:
@@ -69,15 +69,15 @@ class Roster:
         self.changed = threading.Condition()  # guards all fields. The private methods need it held.
         self.entries: Entries = {}
         self.offers_suspects = False  # whether one that has to wait goes back now and then, for an idle worker to take
-        self._offered: Dict[str, float] = {}  # the time.monotonic() when such jobs first arrived, by their ids
+        self._offered: dict[str, float] = {}  # the time.monotonic() when such jobs first arrived, by their ids
         self._handlers = handlers
         self._isolates = isolates
         self._shift = shift
-        self._running: Dict[str, Entry] = {}  # by the ids of the jobs whose handlers run
+        self._running: dict[str, Entry] = {}  # by the ids of the jobs whose handlers run
         self._reserved = 0  # handlers for the GETJOB that may block
         self._fetches = 0  # that are under way with reports
         self._waiters = 0  # threads of jobs that wait for their turn
-        self._suspect: Optional[Entry] = None
+        self._suspect: Entry | None = None
         self._alone_until = 0.0  # time.monotonic() until which no other job starts beside the suspect
 
     def reserve(self) -> int:
@@ -100,7 +100,7 @@ class Roster:
             self._fetches += 1
             return True
 
-    def admit(self, entries: Entries, suspect: Optional[Job], reserved: bool) -> None:
+    def admit(self, entries: Entries, suspect: Job | None, reserved: bool) -> None:
         """End a fetch, and note its jobs. reserved says that it began with reserve()."""
         with self.changed:
             if reserved:
@@ -144,7 +144,7 @@ class Roster:
                 del self._offered[next(iter(self._offered))]
         return bool(starts)
 
-    def _await(self, job: Job, entry: Entry, deadline: float, offer_at: float = math.inf) -> Optional[bool]:
+    def _await(self, job: Job, entry: Entry, deadline: float, offer_at: float = math.inf) -> bool | None:
         """Return what _turn decides, or None if other handlers still run at offer_at."""
         while True:
             starts = self._turn(job, entry, time.monotonic() > deadline)
@@ -156,7 +156,7 @@ class Roster:
             self.changed.wait(_POLL_TIME)
             self._waiters -= 1
 
-    def _turn(self, job: Job, entry: Entry, is_overdue: bool) -> Optional[bool]:
+    def _turn(self, job: Job, entry: Entry, is_overdue: bool) -> bool | None:
         """Return whether a job starts or goes back, or None if it waits. An at-most-once job cannot go back."""
         is_suspect = entry is self._suspect
         if job.id in self._running and repeats(job.id):
@@ -175,7 +175,7 @@ class Roster:
         """Return whether a handler runs this delivery of a job, or an earlier one."""
         return job.id in self._running
 
-    def running(self) -> List[Tuple[Job, Entry]]:
+    def running(self) -> list[tuple[Job, Entry]]:
         """Return the jobs whose handlers run."""
         with self.changed:
             return [(job, entry) for job, entry in self.entries.items() if entry.handling and not entry.waiting]

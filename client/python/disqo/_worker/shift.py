@@ -4,7 +4,6 @@ import math
 import os
 import signal
 import time
-from typing import Optional
 
 _ECHO_TIME = 0.05  # seconds in which a second signal is taken for the first. Wrappers such as uv forward Ctrl-C.
 _EXIT_TIME = 5.0  # seconds after the last job, for hooks and for the interpreter's exit
@@ -24,16 +23,16 @@ class Shift:
         self.stop_time = stop_time
         self.pid = os.getpid()  # of the process that runs the worker
         self.running = False
-        self.error: Optional[Exception] = None  # of a fetch that went with a report
+        self.error: Exception | None = None  # of a fetch that went with a report
         self.starts = 0
         self.starts_max = math.inf
         self.retiring = ""  # why it takes no more jobs. Those that run have no deadline until it stops.
-        self.stopping: Optional[float] = None  # since when
-        self.failed: Optional[float] = None  # when an error has ended its fetches. Unlike a stop, that ends one run.
-        self.signal: Optional[int] = None  # that has stopped it
-        self.hurried: Optional[float] = None  # when Ctrl-C has ended the wait for the running jobs
-        self.ended: Optional[float] = None  # when its last job has ended or gone back
-        self.closed: Optional[float] = None  # when its last hook has returned
+        self.stopping: float | None = None  # since when
+        self.failed: float | None = None  # when an error has ended its fetches. Unlike a stop, that ends one run.
+        self.signal: int | None = None  # that has stopped it
+        self.hurried: float | None = None  # when Ctrl-C has ended the wait for the running jobs
+        self.ended: float | None = None  # when its last job has ended or gone back
+        self.closed: float | None = None  # when its last hook has returned
 
     def begin(self) -> None:
         """Note that this process runs the worker, and forget the end of an earlier run."""

@@ -3,7 +3,7 @@
 import contextvars
 import os
 import threading
-from typing import Callable, List, Optional, Set
+from collections.abc import Callable
 
 _IDLE_TIME = 2.0  # seconds without work after which a thread ends, so that none outlives a dropped owner
 
@@ -11,7 +11,7 @@ Work = Callable[[], object]
 
 
 class _Local(threading.local):
-    at_end: Optional[Set[Work]] = None  # exists only in the threads of Threads
+    at_end: set[Work] | None = None  # exists only in the threads of Threads
 
 
 _local = _Local()
@@ -29,7 +29,7 @@ class _Idle:
     """A thread that waits for work."""
 
     def __init__(self) -> None:
-        self.work: Optional[Work] = None
+        self.work: Work | None = None
         self.wake = threading.Lock()  # it is released once for each time that the thread is taken from the list
         self.wake.acquire()
 
@@ -38,7 +38,7 @@ class Threads:
     """Starts each function at once, in an idle thread or a new one. The caller limits how many run."""
 
     def __init__(self) -> None:
-        self._idle: List[_Idle] = []  # pop and remove are atomic, so one of them decides who gets a thread
+        self._idle: list[_Idle] = []  # pop and remove are atomic, so one of them decides who gets a thread
         self._pid = os.getpid()
         self._closed = False
 
@@ -50,7 +50,7 @@ class Threads:
         if not self._wake(work):
             threading.Thread(target=self._serve, args=([work],), name="disqo", daemon=True).start()
 
-    def _wake(self, work: Optional[Work]) -> bool:
+    def _wake(self, work: Work | None) -> bool:
         try:
             idle = self._idle.pop()
         except IndexError:
@@ -59,7 +59,7 @@ class Threads:
         idle.wake.release()
         return True
 
-    def _serve(self, first: List[Work]) -> None:
+    def _serve(self, first: list[Work]) -> None:
         """Call functions until none comes. An idle thread has no reference to any, not even to the first."""
         idle, pid = _Idle(), os.getpid()
         idle.work = first.pop()

@@ -4,7 +4,8 @@ import math
 import os
 import threading
 import time
-from typing import Callable, List, NamedTuple, Set
+from collections.abc import Callable
+from typing import NamedTuple
 
 from ..job import Job
 from .handlers import Runner
@@ -21,8 +22,8 @@ class Status(NamedTuple):
     """A worker's handlers at one moment. A job is named by its task, or else by its queue."""
 
     handlers: int
-    busy: List[str]
-    stuck: List[str]
+    busy: list[str]
+    stuck: list[str]
     """They are among the busy ones."""
     longest_run: float
     """In seconds."""
@@ -39,7 +40,7 @@ class Watch:
         self._shift = shift
         self._runner = runner
         self._closed = threading.Event()
-        self._stuck: Set[str] = set()  # the deliveries that the log has named
+        self._stuck: set[str] = set()  # the deliveries that the log has named
         self._repeat_at = math.inf
         self._stop_logged = False
 
@@ -86,7 +87,7 @@ class Watch:
                 self._stop_logged = True
                 self._log_stop()
 
-    def _log_stuck(self, jobs: List[Job]) -> None:
+    def _log_stuck(self, jobs: list[Job]) -> None:
         error = self._error(len(jobs)) if jobs else ""
         stuck = {job.delivery for job in jobs} | {error}
         if jobs and (not stuck <= self._stuck or time.monotonic() > self._repeat_at):

@@ -2,8 +2,9 @@
 
 import importlib
 import threading
+from collections.abc import Callable, Iterator, Sequence
 from types import ModuleType
-from typing import Any, Callable, Iterator, List, Optional, Sequence, Union
+from typing import Any
 
 import django
 from django.apps import apps
@@ -32,9 +33,9 @@ class DjangoApp(App):
         super().__init__(project.client, outbox=project.outbox, name=project.name)
         self._registry = DjangoRegistry(self._registry.store, self._registry.outbox)
         self._is_discovered = False
-        self._import_error: Optional[Exception] = None
+        self._import_error: Exception | None = None
 
-    def _free_name(self, given: Optional[str], function: Callable[..., Any]) -> str:
+    def _free_name(self, given: str | None, function: Callable[..., Any]) -> str:
         name = getattr(function, "__name__", "") if given is None else given
         other = self._registry.functions.get(name) if isinstance(name, str) else None
         if other:
@@ -64,14 +65,14 @@ class DjangoApp(App):
                     self._queues[task.queue_name] = None
         self._is_discovered = True
 
-    def apply(self) -> List[str]:
+    def apply(self) -> list[str]:
         """Without all declarations, it would remove the schedules of the missing ones."""
         self._discover()
         if self._name is None:
             raise InvalidValue('the project needs a name for its schedules: set DISQO = {"NAME": "shop"}, for example')
         return super().apply()
 
-    def worker(self, queues: Union[str, Sequence[str], None] = None, **options: Any) -> Worker:
+    def worker(self, queues: str | Sequence[str] | None = None, **options: Any) -> Worker:
         """By default, it also serves the QUEUES of each DisqoBackend."""
         self._discover()
         if queues is None:
@@ -101,7 +102,7 @@ def _path_of(function: Callable[..., Any]) -> str:
 
 
 _lock = threading.Lock()
-_app: Optional[DjangoApp] = None
+_app: DjangoApp | None = None
 
 
 def project_app() -> DjangoApp:

@@ -1,9 +1,10 @@
 """The backend for django.tasks."""
 
 import math
+from collections.abc import Mapping, Sequence
 from dataclasses import replace
-from datetime import datetime, timezone
-from typing import TYPE_CHECKING, Any, Dict, List, Mapping, Optional, Sequence
+from datetime import UTC, datetime
+from typing import TYPE_CHECKING, Any
 
 from django.apps import apps
 from django.core import checks
@@ -43,7 +44,7 @@ class DisqoBackend(OwnBackend, BaseTaskBackend):
         self.validate_task(task)
         _check_workers_find(task)
         args, values = _as_worker_reads(task, [args, kwargs])
-        run_after = task.run_after and task.run_after.astimezone(timezone.utc)
+        run_after = task.run_after and task.run_after.astimezone(UTC)
         extras = Extras(list(args), self.alias, int(task.priority), run_after, now())
         options = self._job_options(task, run_after)
         registry = project_app()._registry
@@ -53,7 +54,7 @@ class DisqoBackend(OwnBackend, BaseTaskBackend):
         framework().task_enqueued.send(type(self), task_result=result)
         return result
 
-    def _job_options(self, task: Any, run_after: Optional[datetime]) -> Options:
+    def _job_options(self, task: Any, run_after: datetime | None) -> Options:
         """An ORDERED queue refuses DELAY and PRIORITY, so they are sent only if the task has them."""
         app = project_app()
         queue = {} if app._registry.store.is_captured else app._client._settings.for_add(task.queue_name)
@@ -80,10 +81,10 @@ class DisqoBackend(OwnBackend, BaseTaskBackend):
         except UnreadableTask as e:
             raise framework().TaskResultDoesNotExist(f"job {job} is not a Django task of this project: {e}") from e
         if extras.enqueued_at is None:
-            extras = replace(extras, enqueued_at=datetime.fromtimestamp(shown["ctime"] / 1e9, timezone.utc))
+            extras = replace(extras, enqueued_at=datetime.fromtimestamp(shown["ctime"] / 1e9, UTC))
         return result_of(Enqueued(shown["id"].decode(), task, body.args, extras), shown)
 
-    def check(self, **kwargs: Any) -> List[Any]:
+    def check(self, **kwargs: Any) -> list[Any]:
         """Return the messages of the system checks. That does not connect to the broker."""
         errors = []
         try:
@@ -116,7 +117,7 @@ def _as_worker_reads(task: Any, value: Any) -> Any:
             f"cannot enqueue {task.module_path}: {e}") from None
 
 
-def _show(job: str) -> Dict[str, Any]:
+def _show(job: str) -> dict[str, Any]:
     """Return the fields of a job that waits, runs or has a result."""
     app = project_app()
     missing = framework().TaskResultDoesNotExist

@@ -4,7 +4,7 @@ import functools
 import importlib
 import importlib.util
 from types import ModuleType, SimpleNamespace
-from typing import Any, Dict, List
+from typing import Any
 
 from django.apps import apps
 from django.conf import settings
@@ -21,7 +21,7 @@ class OwnBackend:
     """Marks DisqoBackend, which cannot be imported without the framework."""
 
 
-@functools.lru_cache(maxsize=None)
+@functools.cache
 def framework() -> SimpleNamespace:
     """Return the names of django.tasks, or those of its backport if the project uses that."""
     uses_backport = "django_tasks" in settings.INSTALLED_APPS or importlib.util.find_spec("django.tasks") is None
@@ -29,14 +29,14 @@ def framework() -> SimpleNamespace:
     package = importlib.import_module(root) if importlib.util.find_spec(root) else None
     if not hasattr(getattr(package, "TaskResultStatus", None), "SUCCESSFUL"):  # older backports have other names
         raise ImproperlyConfigured(_NEEDS)
-    names: Dict[str, Any] = {}
+    names: dict[str, Any] = {}
     for part in ".backends.base", ".base", ".exceptions", ".signals", "":
         names.update(vars(importlib.import_module(root + part)))
     names.setdefault("InvalidTask", names.get("InvalidTaskError"))  # its name in version 0.12 of the backport
     return SimpleNamespace(**names)
 
 
-def backends() -> Dict[str, Any]:
+def backends() -> dict[str, Any]:
     """Return the DisqoBackends in the setting TASKS by their aliases."""
     given = getattr(settings, "TASKS", None)
     if not isinstance(given, dict):  # before Django 6, a project may use this name for something else
@@ -46,7 +46,7 @@ def backends() -> Dict[str, Any]:
     return {alias: framework().task_backends[alias] for alias in classes if issubclass(classes[alias], OwnBackend)}
 
 
-def tasks_in(module: ModuleType) -> List[Any]:
+def tasks_in(module: ModuleType) -> list[Any]:
     """Return the Django tasks among a module's variables. isinstance would evaluate Django's lazy objects."""
     return [value for value in list(vars(module).values()) if issubclass(type(value), framework().Task)]
 

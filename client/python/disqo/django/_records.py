@@ -10,8 +10,8 @@ The result of a job that is done is {"value": ..., "attempt": Attempt}. The reas
 
 import re
 from dataclasses import dataclass, field, replace
-from datetime import datetime, timezone
-from typing import Any, List, Optional, Tuple
+from datetime import UTC, datetime
+from typing import Any
 
 from .._tasks.codec import Mismatch
 from .._tasks.values import codec_for
@@ -32,7 +32,7 @@ class Attempt:
     number: int
     """From 1. Runs whose worker was lost have a number too, but no Attempt."""
     worker: str
-    started: Optional[datetime]
+    started: datetime | None
     error: str = ""
     """The path of the exception's class."""
     traceback: str = ""
@@ -42,12 +42,12 @@ class Attempt:
 class Extras:
     """What Django's call has besides a name and keyword arguments. Other producers may leave all of it out."""
 
-    args: List[Any] = field(default_factory=list)
-    backend: Optional[str] = None
-    priority: Optional[int] = None
-    run_after: Optional[datetime] = None
-    enqueued_at: Optional[datetime] = None
-    failures: List[Attempt] = field(default_factory=list)
+    args: list[Any] = field(default_factory=list)
+    backend: str | None = None
+    priority: int | None = None
+    run_after: datetime | None = None
+    enqueued_at: datetime | None = None
+    failures: list[Attempt] = field(default_factory=list)
     """The attempts after which the task was retried."""
 
 
@@ -57,7 +57,7 @@ _ATTEMPTS = codec_for(Attempt)
 
 def now() -> datetime:
     """Return the time for a record."""
-    return datetime.now(timezone.utc)
+    return datetime.now(UTC)
 
 
 def with_extras(body: bytes, extras: Extras) -> bytes:
@@ -82,7 +82,7 @@ def write_result(value: Any, attempt: Attempt) -> bytes:
     return result
 
 
-def read_result(result: bytes) -> Optional[Tuple[Any, Attempt]]:
+def read_result(result: bytes) -> tuple[Any, Attempt] | None:
     """Return the value and the attempt in a result, or None if write_result has not made it."""
     try:
         fields = from_json(result)

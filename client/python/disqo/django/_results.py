@@ -1,8 +1,9 @@
 """Makes Django's TaskResult."""
 
+from collections.abc import Sequence
 from dataclasses import dataclass
-from datetime import datetime, timezone
-from typing import Any, Dict, Optional, Sequence
+from datetime import UTC, datetime
+from typing import Any
 
 from django.conf import settings
 from django.utils.timezone import get_default_timezone, make_naive
@@ -20,10 +21,10 @@ class Enqueued:
 
     id: str
     task: Any
-    kwargs: Dict[str, Any]
+    kwargs: dict[str, Any]
     extras: Extras
 
-    def result(self, status: str, last: Optional[Attempt] = None, finished: Optional[datetime] = None,
+    def result(self, status: str, last: Attempt | None = None, finished: datetime | None = None,
                value: Any = None) -> Any:
         """Return a TaskResult. last is the attempt after the failures in the extras."""
         names = framework()
@@ -47,7 +48,7 @@ def _workers_of(attempts: Sequence[Attempt]) -> Sequence[str]:
     return [workers.get(number) or _UNKNOWN_WORKER for number in range(1, max(workers, default=0) + 1)]
 
 
-def _for_django(time: Optional[datetime]) -> Optional[datetime]:
+def _for_django(time: datetime | None) -> datetime | None:
     if time is None or settings.USE_TZ:
         return time
     naive: datetime = make_naive(time, get_default_timezone())
@@ -67,7 +68,7 @@ def as_enqueued(task: Any, queue: str, extras: Extras) -> Any:
         raise UnreadableTask(f"{task.module_path} does not fit the setting TASKS: {e}") from None
 
 
-def result_of(call: Enqueued, shown: Dict[str, Any]) -> Any:
+def result_of(call: Enqueued, shown: dict[str, Any]) -> Any:
     """Return the TaskResult for the fields of SHOW FULL CLUSTER of a job that is not gone."""
     ended = shown["tries"] + shown.get("crashes", 0)  # attempts before the current or last one
     if shown["state"] == b"active":
@@ -85,10 +86,10 @@ def result_of(call: Enqueued, shown: Dict[str, Any]) -> Any:
     return call.result("READY", Attempt(ended, "", None) if is_last_lost else None)
 
 
-def _text(shown: Dict[str, Any], name: str) -> str:
+def _text(shown: dict[str, Any], name: str) -> str:
     text: bytes = shown.get(name) or b""
     return text.decode(errors="replace")
 
 
-def _time(shown: Dict[str, Any], name: str) -> Optional[datetime]:
-    return datetime.fromtimestamp(shown[name] / 1000, timezone.utc) if shown.get(name) else None
+def _time(shown: dict[str, Any], name: str) -> datetime | None:
+    return datetime.fromtimestamp(shown[name] / 1000, UTC) if shown.get(name) else None

@@ -3,8 +3,9 @@
 import functools
 import inspect
 import weakref
+from collections.abc import Callable
 from dataclasses import replace
-from typing import Any, Callable, Dict, Optional
+from typing import Any
 
 from .._connections.node import _process_name
 from .._tasks.function import Function
@@ -83,13 +84,13 @@ class _DjangoFunction(Function):
         self.task = task
         self._function = task.func
 
-    def read_args(self, args: Dict[str, Any]) -> Dict[str, Any]:
+    def read_args(self, args: dict[str, Any]) -> dict[str, Any]:
         return args
 
-    def call(self, values: Dict[str, Any]) -> Any:
+    def call(self, values: dict[str, Any]) -> Any:
         return runs[current_task().job].call()
 
-    def write_result(self, value: Any) -> Optional[bytes]:
+    def write_result(self, value: Any) -> bytes | None:
         assert isinstance(value, bytes)
         return value
 

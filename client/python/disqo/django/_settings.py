@@ -1,7 +1,8 @@
 """Reads the setting DISQO, and the OPTIONS of a backend in TASKS. A wrong one raises ImproperlyConfigured."""
 
+from collections.abc import Iterator, Mapping, Sequence
 from contextlib import contextmanager
-from typing import Any, Iterator, Mapping, NamedTuple, Optional, Sequence
+from typing import Any, NamedTuple
 
 from django.conf import settings
 from django.core.exceptions import ImproperlyConfigured
@@ -19,7 +20,7 @@ class Project(NamedTuple):
     """What DISQO says."""
 
     client: Client
-    name: Optional[str]
+    name: str | None
     outbox: str
 
 
@@ -27,7 +28,7 @@ class Policy(NamedTuple):
     """What a backend's OPTIONS say."""
 
     maxtries: int
-    keep: Optional[int]
+    keep: int | None
 
     def keep_in(self, queue_keep: int) -> int:
         """Return the KEEP of a job. The default never shortens that of its queue."""

@@ -1,6 +1,7 @@
 """The worker of a Django project. A task of django.tasks is dead after the MAXTRIES of its backend."""
 
-from typing import Any, Optional, Sequence, Union
+from collections.abc import Sequence
+from typing import Any
 
 from .._tasks.registry import Registry
 from .._tasks.worker import TaskWorker
@@ -41,7 +42,7 @@ class _Endings(Endings):
 class DjangoWorker(TaskWorker):
     """Runs the tasks of @app.task and those of django.tasks."""
 
-    def __init__(self, client: Client, queues: Union[str, Sequence[str]], registry: Registry, **options: Any) -> None:
+    def __init__(self, client: Client, queues: str | Sequence[str], registry: Registry, **options: Any) -> None:
         super().__init__(client, queues, registry, **options)
         for alias, backend in backends().items():
             read_policy(alias, backend.options)  # without the system checks, each task would fail instead
@@ -49,7 +50,7 @@ class DjangoWorker(TaskWorker):
         self._endings.runs_tasks = True
         self._endings.finds_deaths = self._on_dead is not None or bool(backends())  # for task_finished
 
-    def _time_limit_of(self, job: Job) -> Optional[float]:
+    def _time_limit_of(self, job: Job) -> float | None:
         """The first job of a Django task outside tasks.py starts before the registry knows that task."""
         name = job._task or ""
         may_be_imported = name not in self._registry.functions and is_in_installed_app(name)

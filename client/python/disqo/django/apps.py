@@ -1,6 +1,6 @@
 """What Django loads for "disqo.django" in INSTALLED_APPS."""
 
-from typing import Any, List
+from typing import Any
 
 from django.apps import AppConfig
 from django.core import checks
@@ -11,7 +11,7 @@ from ._app import DjangoApp, project_app
 from ._framework import backends
 
 
-def check_project(**_: Any) -> List[Any]:
+def check_project(**_: Any) -> list[Any]:
     """Report a wrong DISQO, and tasks that a worker could not load. That does not connect to the broker."""
     try:
         DjangoApp()

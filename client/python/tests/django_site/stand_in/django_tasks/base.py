@@ -4,7 +4,7 @@ import dataclasses
 import enum
 from datetime import datetime
 from importlib import import_module
-from typing import Any, Optional
+from typing import Any
 
 from asgiref.sync import sync_to_async
 from django.utils.module_loading import import_string
@@ -31,7 +31,7 @@ class Task:
     priority: int = 0
     backend: str = "default"
     queue_name: str = "default"
-    run_after: Optional[datetime] = None
+    run_after: datetime | None = None
     takes_context: bool = False
 
     def __post_init__(self):
@@ -80,10 +80,10 @@ class TaskResult:
     kwargs: dict
     errors: list
     worker_ids: list
-    enqueued_at: Optional[datetime]
-    started_at: Optional[datetime]
-    last_attempted_at: Optional[datetime]
-    finished_at: Optional[datetime]
+    enqueued_at: datetime | None
+    started_at: datetime | None
+    last_attempted_at: datetime | None
+    finished_at: datetime | None
     attempts = property(lambda self: len(self.worker_ids))
     is_finished = property(lambda self: self.status in ("FAILED", "SUCCESSFUL"))
 
