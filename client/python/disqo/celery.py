@@ -251,7 +251,7 @@ class Channel(Routing, virtual.Channel):  # type: ignore[misc]
                 return message
 
     def _has_job(self, queue: str) -> bool:
-        """Whether any node has a job of a queue. Without command-scope cluster, GETJOB NOHANG looks only at one.
+        """Whether any node has a job of a queue. With command-scope node, GETJOB NOHANG looks only at one.
 
         Ask before GETJOB: that makes other nodes send their jobs, and no node shows a job that is on its way.
         """

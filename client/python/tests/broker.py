@@ -102,8 +102,8 @@ class Broker:
         return int(self.run("INFO", "jobs")["registered_jobs"])
 
     def show(self, job: str) -> Any:
-        """Return all fields of a job."""
-        fields: list[Any] = self.run("SHOW", job, "FULL")
+        """Return all fields of this node's copy of a job."""
+        fields: list[Any] = self.run("SHOW", job, "FULL", "LOCAL")
         return dict(zip(fields[::2], fields[1::2])) if fields else None
 
     def stop(self) -> None:

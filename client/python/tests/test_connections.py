@@ -139,7 +139,6 @@ def test_show_finds_a_job_at_any_node_and_waits_for_no_frozen_one(cluster: list[
         assert until(lambda: search(job), "all nodes answer")[0]["state"] == own.show(job)[b"state"]
         assert client.show(job, local=True) is None
         assert until(lambda: search(job[:11] + "A" * 24 + job[35:]), "all nodes answer") == [None]
-    own.run("CONFIG", "SET", "command-scope", "cluster")
     with frozen.frozen(), disqo.Client(own.address) as client:
         assert client.show(job)
 

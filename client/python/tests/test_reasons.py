@@ -47,10 +47,3 @@ def test_the_nearest_frames_survive(broker: Broker, message: str) -> None:
 
 def test_an_error_without_a_traceback_is_one_line() -> None:
     assert with_trace("a\nb", "") == "a b"
-
-
-@pytest.mark.parametrize("kind", [ValueError, disqo.Bury])
-def test_a_node_with_small_jobs_gets_the_beginning(broker: Broker, kind: type[Exception]) -> None:
-    broker.run("CONFIG", "SET", "max-job-size", 1024)
-    reason = fail_once(broker, lambda _: descend(100, kind("no")))
-    assert reason.startswith(f"{kind.__name__}: no\n") and len(reason.encode()) == 512

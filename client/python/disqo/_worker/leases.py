@@ -13,7 +13,6 @@ from ..errors import Action, action, code, temporary
 from ..results import drop_result
 from .job_log import log, task_prefix
 from .progress import Progress
-from .reasons import with_short_reason
 
 _FIRST_BEAT = 0.3  # seconds; RETRY is at least one
 _SHORTEST = 1.0
@@ -164,10 +163,7 @@ class Leases:
                 return bool(reply)
             refused = action(reply) in (Action.GIVE_UP, Action.OTHER_NODE_IF_ACCEPTED)
             final = not temporary(reply) or time.monotonic() + wait > until or self._last_attempt.is_set()
-            shorter = with_short_reason(command, reply)
-            if shorter:
-                command = shorter
-            elif name == "ACKJOB" and words and refused:
+            if name == "ACKJOB" and words and refused:
                 (drop_result if words[0] == "RESULT" else _drop_failure)(job, reply)
                 command = [name]
             elif words[:1] == ["GROUP"] and not temporary(reply):

@@ -3,8 +3,6 @@
 import re
 import traceback
 
-from .._connections.node import Command
-
 _BYTES_MAX = 8192
 _FIRST_LINE_MAX = 512  # bytes
 _PART_MAX = _BYTES_MAX // 2  # bytes of a frame and the message after it, which must leave room for other frames
@@ -55,16 +53,6 @@ def with_trace(summary: str, trace: str) -> str:
 def shorten(reason: str) -> bytes:
     """Return as much of a reason as the broker takes."""
     return _cut(_encode(reason), _BYTES_MAX)
-
-
-def with_short_reason(command: Command, refusal: Exception) -> Command | None:
-    """Return a command with only the start of its reason, if a node with a small max-job-size has refused that."""
-    for i, (option, text) in enumerate(zip(command, command[1:])):
-        if option not in ("REASON", "FAILED") or not isinstance(text, bytes):
-            continue
-        if len(text) > _FIRST_LINE_MAX and f" of {len(text)} bytes exceeds " in str(refusal):
-            return [*command[:i + 1], _cut(text, _FIRST_LINE_MAX), *command[i + 2:]]
-    return None
 
 
 def _encode(text: str) -> bytes:
