@@ -68,11 +68,9 @@ def test_python_m_disqo_sets_up_django(site: Site, broker: Broker) -> None:
 
 
 @pytest.mark.parametrize("program", ["manage.py", "-m django"])
-@pytest.mark.parametrize("knows_flags", [True, False])
-def test_supervisor(site: Site, broker: Broker, program: str, knows_flags: bool) -> None:
+def test_supervisor(site: Site, broker: Broker, program: str) -> None:
     site.variables["DJANGO_SETTINGS_MODULE"] = ""
-    as_before_python_310 = "" if knows_flags else "import sys; vars(sys).pop('orig_argv', None)"
-    site.write("own.py", f"from settings import *\n{as_before_python_310}")
+    site.write("own.py", "from settings import *")
     with site.start(*program.split(), "disqo_worker", "--settings", "own", "--max-tasks", "1") as worker:
         pids = {worker.result(broker.run(*IDENTIFY).decode())[0] for _ in range(2)}
         assert len(pids - {worker.process.pid}) == 2
@@ -96,6 +94,7 @@ def test_all_flags(site: Site) -> None:
 @pytest.mark.parametrize("flags, status, message", [
     ("--handlers 0", 2, "at least 1"), ("--max-memory 5", 2, "with a unit"), ("--queues a, --processes 1", 2, "queues"),
     ("", 1, "worker cannot work"), ("--processes 1", 1, "worker cannot work"),
+    ("--reuse-threads", 2, "unrecognized"), ("--re", 2, "unrecognized"),
 ])
 def test_exit_status(site: Site, broker: Broker, flags: str, status: int, message: str) -> None:
     broker.run("ACL", "SETUSER", "default", "-getjob")

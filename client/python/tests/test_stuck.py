@@ -71,7 +71,7 @@ def test_a_job_with_a_lost_lease_takes_no_second_handler(broker: Broker, client:
     job = client.add("q", "hang", keep=60)
     with working(client, "q", hang, handlers=2) as worker:
         until(lambda: hang.started, "the job runs")
-        broker.run("NACK", job)
+        broker.run("NACK", job, "DELAY", 0)  # during a back-off, the worker would renew its lease
         until(lambda: "until an earlier run of it" in caplog.text, "the job goes back")
         assert not worker._watch.status().stuck, "the broker may be away, and the handler at work"
         hang.release.set()

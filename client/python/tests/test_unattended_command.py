@@ -89,7 +89,7 @@ logging.config.dictConfig({
     ("--processes 0", "", 2, "--processes must be at least 1"),
     ("--http 8000", "", 2, "give host:port"),
     ("--http 127.0.0.1:{taken}", "", 2, "--http cannot listen"),
-    ("--log error --re --handlers 0", "", 2, "--handlers must be at least 1"),
+    ("--log-level error --handlers 0", "", 2, "--handlers must be at least 1"),
 ])
 def test_an_exit_says_why(broker: Broker, tmp_path: Path, flags: str, code: str, status: int, message: str) -> None:
     with socket.create_server(("127.0.0.1", 0)) as taken:
