@@ -99,10 +99,9 @@ def test_delay_and_postponement_do_not_use_up_the_ttl(
     assert successor[b"next-requeue-within"] > 1900 * DAY and successor[b"ttl"] > 2.9 * DAY
 
 
-@pytest.mark.parametrize("refused, bodies, status", [
-    (False, [b"a", b"a+", b"b", b"a++"], "dead"), (True, [b"a", b"a", b"a", b"b"], "done")])
+@pytest.mark.parametrize("refused, bodies", [(False, [b"a", b"a+", b"b", b"a++"]), (True, [b"a", b"a", b"a", b"b"])])
 def test_new_body_place_and_final_failure(
-        broker: Broker, monkeypatch: pytest.MonkeyPatch, refused: bool, bodies: list[bytes], status: str) -> None:
+        broker: Broker, monkeypatch: pytest.MonkeyPatch, refused: bool, bodies: list[bytes]) -> None:
     errors = [ValueError(), disqo.Postpone(0, yield_place=True), disqo.Fail("no")]
     seen = []
 
@@ -113,11 +112,11 @@ def test_new_body_place_and_final_failure(
             raise errors.pop(0)
 
     broker.run("QSET", "q", "ORDERED", "KEEP", 600)
-    refusals = {"BODY": [OOM] * 2, "FAILED": [OOM]} if refused else {}
+    refusals = {"BODY": [OOM] * 2} if refused else {}
     with disqo.Client(broker.address) as client, intercepted(monkeypatch, refusals):
         first, _ = client.add_many("q", "ab")
         work(client, "q", handle, 4)
-        assert (seen, client.wait(first).status) == (bodies, status)
+        assert (seen, client.wait(first).status) == (bodies, "dead")
 
 
 def test_lost_node_uses_up_no_try(cluster: list[Broker]) -> None:

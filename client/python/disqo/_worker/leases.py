@@ -139,7 +139,7 @@ class Leases:
         A success goes without the token, so that it counts even if it is late. It is repeated until stop_repeating(),
         and so is a retry with a new body. Other reports are repeated until the lease ends.
 
-        A result or a failure that no node takes is left out, so that the job does not run again because of it.
+        A result that no node takes is left out, so that the job does not run again because of it.
         otherwise is called if the broker refuses the command, or has no memory for it.
         """
         until = self.end(job)
@@ -163,8 +163,8 @@ class Leases:
                 return bool(reply)
             refused = action(reply) in (Action.GIVE_UP, Action.OTHER_NODE_IF_ACCEPTED)
             final = not temporary(reply) or time.monotonic() + wait > until or self._last_attempt.is_set()
-            if name == "ACKJOB" and words and refused:
-                (drop_result if words[0] == "RESULT" else _drop_failure)(job, reply)
+            if words[:1] == ["RESULT"] and refused:
+                drop_result(job, reply)
                 command = [name]
             elif words[:1] == ["GROUP"] and not temporary(reply):
                 log.error("%sjob %s is postponed without its group: %s", task_prefix(job), job, reply, exc_info=reply)
@@ -260,7 +260,3 @@ class Leases:
             self._changed.notify_all()
         for lease in lost:
             lease.lost()
-
-
-def _drop_failure(job: str, error: Exception) -> None:
-    log.error("%sjob %s has failed, but is acknowledged as done: %s", task_prefix(job), job, error, exc_info=error)
