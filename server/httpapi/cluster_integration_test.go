@@ -29,7 +29,7 @@ func TestClusterOverHTTP(t *testing.T) {
 	c.Do("BURY", dead[0], dead[1], "REASON", "one")
 	c.Do("BURY", dead[2], "REASON", "\xff")
 
-	require.Empty(t, s.list("/v1/jobs?", "jobs"))
+	require.Empty(t, s.list("/v1/jobs?local=true", "jobs"))
 	require.Len(t, s.list("/v1/jobs?cluster=true&count=2", "jobs"), 6)
 	require.Equal(t, []any{"q"}, column(s.list("/v1/queues?cluster=true", "queues"), "name"))
 	require.Equal(t, []any{queued}, column(field(s.must(200, "GET", "/v1/queues/q/jobs:peek?cluster=true", ""), "jobs"), "id"))
@@ -55,6 +55,7 @@ func TestClusterOverHTTP(t *testing.T) {
 	}
 	require.Equal(t, silent, field(s.must(http.StatusServiceUnavailable, "GET", "/v1/jobs/"+queued+"?cluster=true", ""), "incomplete"))
 	require.Equal(t, map[string]any{"changed": 1.0, "incomplete": silent}, s.must(200, "POST", "/v1/queues/q:kick?cluster=true", ""))
+	s.c.ConfigSet("command-scope", "node") // otherwise the stopped node is excused, because it had no jobs
 	require.Equal(t, map[string]any{"count": 1.0, "incomplete": silent}, s.postJSON(200, "/v1/jobs:delete", map[string]any{"ids": []string{active, queued}}))
 }
 

@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
@@ -169,7 +170,7 @@ func failedJobs(a *caller) {
 
 	a.call(204, "setSettings", "expiring", "", jsonBody(`{"onExpire":"dead"}`))
 	id, _ = a.lease("expiring", "ttl=3&retry=1", "x")
-	a.call(200, "ackJobs", "", "", jsonBody(`{"nack":[{"id":"`+id+`","reason":"`+long+`"}]}`))
+	a.call(200, "ackJobs", "", "", jsonBody(`{"nack":[{"id":"`+id+`","delay":0,"reason":"`+long+`"}]}`))
 	a.show(id, "queued")
 	a.add("lost", "ttl=3&retry=1", "x")
 	a.await("getJob", id, "state:dead")
@@ -289,7 +290,11 @@ func clusterAnswers(k *contract) {
 	a.await("getQueue", "far", "len:1")
 	a.readAll("far")
 	a.watch("configDiffers")
+	servertest.Until(k.t, "a node may stop", time.Minute, func() bool { return !strings.HasPrefix(a.c.Do("CLUSTER", "CANSTOP"), "-") })
+	a.call(200, "checkStop", "", "", nil)
 
+	a.c.ConfigSet("command-scope", "node") // only the view of one node has the state acked
+	holder.c.ConfigSet("command-scope", "node")
 	copied := holder.add("copied", "replicate=3&sync=3", "x")
 	nodes[2].Kill(k.t)
 	nodes[1].Dial(k.t).Send("ADDJOB waiting x 60000 REPLICATE 3 SYNC 3\r\n")

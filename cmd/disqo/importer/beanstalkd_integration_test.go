@@ -135,11 +135,13 @@ func TestMoveToEachNode(t *testing.T) {
 		out := moves(t, importDone, from.addr, s.Addr)
 		require.Contains(t, out, "285 jobs moved to "+s.Addr+": 270 ready, 6 delayed, 9 buried\n")
 		require.Contains(t, out, "PAUSE paused none bcast")
-		require.Contains(t, out, "only in memory")
+		require.NotContains(t, out, "only in memory")
 		require.Equal(t, "+out\r\n", s.Dial(t).Do("PAUSE", "paused", "state"))
 		require.Equal(t, want, dialTubes(t, s.Broker.BeanstalkAddr()).drain())
 		require.Empty(t, from.drain())
 	}
+	from.fill()
+	require.Contains(t, moves(t, importDone, from.addr, servertest.Start(t, "--appendonly", "no").Addr), "only in memory")
 }
 
 // cutBefore returns the address of a proxy for one connection. It closes both ends instead of passing on a request with a text.

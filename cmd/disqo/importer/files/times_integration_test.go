@@ -15,7 +15,7 @@ import (
 func TestDeadJobsKeepTheTimeThatTheyHadLeft(t *testing.T) {
 	source := servertest.StartManual(t)
 	from := source.Dial(t)
-	run(t, from, "QSET q ONEXPIRE dead TTL 259200")
+	run(t, from, "QSET q TTL 259200", "QSET other ONEXPIRE drop")
 	kept := []string{from.Job("q", "x"), from.Job("q", "x", "UNIQUE", "k")}
 	dropped := from.Job("other", "x", "TTL", "259200")
 	run(t, from, "BURY "+kept[0], "BURY "+kept[1], "BURY "+dropped)
