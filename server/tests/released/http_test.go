@@ -52,6 +52,7 @@ POST /v1/queues/mail:purge
 POST /v1/queues/mail/jobs:get
 POST /v1/queues/mail/jobs?nosuch=1 hello
 GET /v1/queues?nosuch=1
+GET /v1/queues?count=1&count=2
 GET /v1/queues/nosuch
 GET /v1/nodes
 GET /v1/clients
@@ -207,6 +208,12 @@ func full(t *testing.T, _ *servertest.Process, seen *facts) {
 	}
 	status, _ := request(t, "http://127.0.0.1:"+c.Info("server", "http_port"), "GET /readyz")
 	seen.note(fmt.Sprint(status), "GET /readyz when memory is full status")
+}
+
+// portZero records whether http-port 0 opens a port.
+func portZero(t *testing.T, _ *servertest.Process, seen *facts) {
+	port := servertest.Exec(t, "--appendonly", "no", "--http-port", "0").Dial(t).Info("server", "http_port")
+	seen.note(fmt.Sprint(port != "" && port != "0"), "http-port 0 opens a port")
 }
 
 func request(t *testing.T, base, line string) (status int, text string) {

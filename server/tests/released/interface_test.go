@@ -15,7 +15,7 @@ func TestInterface(t *testing.T) {
 	p := servertest.Exec(t, "--http-port", "any")
 	for _, probe := range []func(*testing.T, *servertest.Process, *facts){
 		commands, scripts, subcommands, imports, sentinel, tubes, channels, outcomes, blocking, sections,
-		directives, programs, routes, full, metrics,
+		directives, programs, routes, full, portZero, metrics,
 	} {
 		probe(t, p, seen)
 	}

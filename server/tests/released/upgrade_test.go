@@ -14,7 +14,7 @@ import (
 	"github.com/disqo/disqo/server/tests/servertest"
 )
 
-// A cluster is upgraded from the release to this version and back, one node after the other, with the same options. All the time, clients
+// A cluster is upgraded from the release to this version and back, one node after the other. All the time, clients
 // use jobs, lists, keys and tokens. No job is lost, and none comes twice. Each mix of versions also leaves elements, keys,
 // deliveries, schedules, results, settings of queues, members of a sorted set, and revised, buried and dead jobs behind. These must
 // stay what they are in all later mixes.
