@@ -38,6 +38,7 @@ type addition struct {
 	copying
 	repeat      bool
 	hasMaxDelay bool
+	catchUp     string // the option of SCHEDULE; "": none
 	words       []any
 
 	followUp   bool
@@ -180,6 +181,9 @@ func (c *Client) newAddition(ctx context.Context, queue string, options []Option
 	a := &addition{timeout: defaultTimeout}
 	for _, o := range options {
 		o(a)
+	}
+	if a.catchUp != "" {
+		a.words = append(a.words, a.catchUp)
 	}
 	if a.delay > 0 {
 		a.words = append(a.words, "DELAY", a.delay)

@@ -131,7 +131,7 @@ func (o jobOptions) check() error {
 func batchOptions(queue string, given []Option) (options, error) {
 	o, err := options{queue: queue, ofBatch: true}.with(given)
 	allowed := jobOptions{Delay: o.Delay, At: o.At, Priority: o.Priority}
-	if o.jobOptions != allowed || o.replace || o.catchUp {
+	if o.jobOptions != allowed || o.replace || o.catchUp != nil {
 		err = cmp.Or(err, errors.New("disqo: a batch takes only Queue, Delay, At, Priority, Unique and CleanUp: give other options to its tasks"))
 	}
 	o.Retry = seconds(batchRetry)

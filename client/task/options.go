@@ -15,7 +15,7 @@ type options struct {
 	queue     string
 	timeLimit time.Duration
 	strict    bool
-	catchUp   bool
+	catchUp   client.Option // nil: the broker decides
 	cleanUp   bool
 	ofBatch   bool // they are for the job of a batch
 	jobOptions
@@ -56,8 +56,12 @@ func TimeLimit(d time.Duration) Option { return func(o *options) { o.timeLimit =
 // checked, unless they are embedded. It is for [New] only.
 func Strict() Option { return func(o *options) { o.strict = true } }
 
-// CatchUp lets a schedule add one job for the runs that it has missed while no node was up. It is for [Task.Periodic] and [Task.Schedule] only.
-func CatchUp() Option { return func(o *options) { o.catchUp = true } }
+// CatchUp lets a schedule add one job for the runs that it has missed while no node was up. By default, it does so unless its next run is
+// nearer. It is for [Task.Periodic] and [Task.Schedule] only.
+func CatchUp() Option { return func(o *options) { o.catchUp = client.CatchUp() } }
+
+// NoCatchUp lets a schedule skip the runs that it has missed. It is for [Task.Periodic] and [Task.Schedule] only.
+func NoCatchUp() Option { return func(o *options) { o.catchUp = client.NoCatchUp() } }
 
 // CleanUp lets a batch delete its successful tasks when it ends, unless they have a result or a Keep. It is for [App.Batch] only.
 func CleanUp() Option { return func(o *options) { o.cleanUp = true } }

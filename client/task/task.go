@@ -7,8 +7,6 @@ import (
 	"reflect"
 	"slices"
 	"strings"
-
-	"github.com/disqo/disqo/client"
 )
 
 // Task is the definition of a task with arguments of type A, which is a struct that encoding/json can encode. Producers and workers
@@ -92,8 +90,8 @@ func (a *App) schedule(ctx context.Context, name, when string, call Call, declar
 		return err
 	}
 	options := call.options.forAdd()
-	if call.options.catchUp {
-		options = append(options, client.CatchUp())
+	if call.options.catchUp != nil {
+		options = append(options, call.options.catchUp)
 	}
 	return a.Client.Schedule(ctx, name, when, call.options.queue, body, options...)
 }
@@ -138,8 +136,8 @@ func (a *App) send(ctx context.Context, call Call, deliver func(ctx context.Cont
 	if call.message == nil {
 		return errors.New("disqo: a Call is empty: make it with the method Call of a task")
 	}
-	if call.options.catchUp {
-		return errors.New("disqo: CatchUp is for a schedule: give it only to Periodic or Schedule")
+	if call.options.catchUp != nil {
+		return errors.New("disqo: CatchUp and NoCatchUp are for a schedule: give them only to Periodic or Schedule")
 	}
 	if len(a.OnEnqueue) == 0 { // the encoder would scan the arguments again
 		return deliver(ctx, slices.Concat(call.start, call.message.Args, []byte("}")))

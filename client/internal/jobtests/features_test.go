@@ -72,6 +72,20 @@ func TestSchedule(t *testing.T) {
 	require.ErrorContains(t, c.Schedule(t.Context(), "nightly", "daily", "reports", nil), "@every 90s")
 }
 
+// The later of the two options counts, and Add refuses both.
+func TestNoCatchUp(t *testing.T) {
+	t.Parallel()
+	c := disqotest.Start(t).Client(t)
+	require.NoError(t, c.Schedule(t.Context(), "nightly", "@daily", "q", nil, client.CatchUp(), client.NoCatchUp()))
+	list, err := c.Do(t.Context(), "SCHEDULES")
+	require.NoError(t, err)
+	require.Contains(t, list.([]any)[0], "no-catch-up")
+	for _, option := range []client.Option{client.CatchUp(), client.NoCatchUp()} {
+		_, err := c.Add(t.Context(), "q", nil, option)
+		require.ErrorContains(t, err, "CATCHUP")
+	}
+}
+
 // When its connection ends, a held job goes to another consumer at once, and its handler hears of that.
 func TestHeld(t *testing.T) {
 	t.Parallel()

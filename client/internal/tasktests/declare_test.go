@@ -2,6 +2,7 @@ package tasktests
 
 import (
 	"fmt"
+	"strings"
 	"testing"
 	"time"
 
@@ -147,17 +148,36 @@ func TestScheduleGetsTheDeclaredTTL(t *testing.T) {
 	require.Contains(t, fmt.Sprint(s.do("SCHEDULES")), "TTL 1060")
 }
 
+func TestCatchUpOfSchedules(t *testing.T) {
+	s := newShop(t)
+	for _, test := range []struct {
+		options       []task.Option
+		always, never bool
+	}{
+		{nil, false, false},
+		{[]task.Option{task.CatchUp()}, true, false},
+		{[]task.Option{task.NoCatchUp()}, false, true},
+		{[]task.Option{task.CatchUp(), task.NoCatchUp()}, false, true},
+	} {
+		app := s.newApp()
+		app.Name = "shop"
+		nightly.Periodic(app, "declared", "@daily", item{}, test.options...)
+		s.apply(app)
+		require.NoError(t, nightly.Schedule(t.Context(), app, "manual", "@daily", item{}, test.options...))
+		for _, name := range []string{"declared", "manual"} {
+			shown := fmt.Sprint(s.do("SCHEDULES", "NAME", name))
+			require.Equal(t, test.always, strings.Contains(shown, " catch-up 1"), shown)
+			require.Equal(t, test.never, strings.Contains(shown, " no-catch-up 1"), shown)
+		}
+	}
+}
+
 func TestCatchUpIsOnlyForSchedules(t *testing.T) {
 	s := newShop(t)
-	s.Name = "shop"
-	nightly.Periodic(s.App, "declared", "@daily", item{}, task.CatchUp())
-	s.apply(s.App)
-	require.NoError(t, nightly.Schedule(t.Context(), s.App, "manual", "@daily", item{}, task.CatchUp()))
-	for _, name := range []string{"declared", "manual"} {
-		require.Contains(t, fmt.Sprint(s.do("SCHEDULES", "NAME", name)), "catch-up 1")
+	for _, option := range []task.Option{task.CatchUp(), task.NoCatchUp()} {
+		_, err := nightly.Enqueue(t.Context(), s.App, item{}, option)
+		require.ErrorContains(t, err, "are for a schedule")
+		_, err = s.Batch(t.Context(), nil, nightly.Call(item{}), option)
+		require.ErrorContains(t, err, "a batch takes only")
 	}
-	_, err := nightly.Enqueue(t.Context(), s.App, item{}, task.CatchUp())
-	require.ErrorContains(t, err, "CatchUp is for a schedule")
-	_, err = s.Batch(t.Context(), nil, nightly.Call(item{}), task.CatchUp())
-	require.ErrorContains(t, err, "a batch takes only")
 }

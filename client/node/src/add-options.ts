@@ -56,7 +56,7 @@ export interface FollowUpOptions extends AddOptions {
 
 /** The options of `client.schedule`. */
 export interface ScheduleOptions extends Omit<AddOptions, 'at' | 'replace' | 'maxDelay' | 'repeat'> {
-  /** Make up for one run if no node was up. */
+  /** true always makes up for one missed run, and false skips missed runs. By default, one is made up for unless the next run is nearer. */
   catchUp?: boolean;
 }
 
@@ -143,7 +143,7 @@ export function extraLifeOf(options: AddOptions): number {
   return options.ttl === undefined ? delayOf(options) + backoffsOf(options) : 0;
 }
 
-/** @internal Returns the words that follow the body in ADDJOB and SCHEDULE. */
+/** @internal Returns the words that follow the body in ADDJOB. */
 export function wordsOf(options: AddOptions, queueTtl: number): Word[] {
   const words: Word[] = [timeoutMsOf(options)];
   const add = (name: string, value: number | string | undefined): void => {
@@ -176,6 +176,15 @@ export function wordsOf(options: AddOptions, queueTtl: number): Word[] {
   }
   if (options.async) {
     words.push('ASYNC');
+  }
+  return words;
+}
+
+/** @internal Returns the words that follow the body in SCHEDULE. */
+export function scheduleWordsOf(options: ScheduleOptions, queueTtl: number): Word[] {
+  const words = wordsOf(options, queueTtl);
+  if (options.catchUp !== undefined) {
+    words.push(options.catchUp ? 'CATCHUP' : 'NOCATCHUP');
   }
   return words;
 }

@@ -1,6 +1,6 @@
 import type { ConnectionOptions } from 'node:tls';
 
-import { AddOptions, checkScheduleOptions, extraLifeOf, ScheduleOptions, wordsOf } from './add-options';
+import { AddOptions, checkScheduleOptions, extraLifeOf, ScheduleOptions, scheduleWordsOf } from './add-options';
 import { abortSignal, bytes, Check, checkOptions, flag, must, seconds, text, word } from './checks';
 import { parseAddress } from './dialer';
 import { failover, REPEATABLE } from './failover';
@@ -174,7 +174,7 @@ export class Client {
     bytes(body, 'the body');
     checkScheduleOptions(options);
     const settings = extraLifeOf(options) > 0 ? await this.producer.settings.of(queue) : undefined;
-    await this.execute('SCHEDULE', name, when, queue, body, ...wordsOf(options, ttlOf(settings)), ...(options.catchUp ? ['CATCHUP'] : []));
+    await this.execute('SCHEDULE', name, when, queue, body, ...scheduleWordsOf(options, ttlOf(settings)));
   }
 
   /** Deletes a schedule, and reports whether there was one. */

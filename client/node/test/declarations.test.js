@@ -37,6 +37,22 @@ test('apply removes only the schedules that its application has declared', async
   assert.deepEqual(after.kept, kept);
 });
 
+test('catchUp is true, false or left to the broker', async (t) => {
+  const { client } = await startBroker(t);
+  const app = new App(client, { name: 'shop' });
+  const report = app.declare('report');
+  for (const [catchUp, want] of [[undefined, ['0', undefined]], [true, ['1', undefined]], [false, ['0', '1']]]) {
+    report.periodic(`declared-${catchUp}`, '@daily', {}, { catchUp });
+    await app.apply();
+    await report.schedule('manual', '@daily', {}, { catchUp });
+    await client.schedule('plain', '@daily', 'q', 'x', { catchUp });
+    const shown = await schedules(client);
+    for (const name of [`declared-${catchUp}`, 'manual', 'plain']) {
+      assert.deepEqual([shown[name]['catch-up'], shown[name]['no-catch-up']], want, name);
+    }
+  }
+});
+
 test('apply changes nothing if a name is taken, but adopts a schedule of the same task', async (t) => {
   const { client } = await startBroker(t);
   await declaring(client, 'blog', 'feed').apply();

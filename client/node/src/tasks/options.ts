@@ -23,7 +23,7 @@ export interface TaskOptions<Args> extends EnqueueOptions {
 
 /** The options of `task.periodic` and `task.schedule`. They refuse `at`, `replace` and `maxDelay`. */
 export interface PeriodicOptions extends EnqueueOptions {
-  /** Make up for one run if no node was up. */
+  /** true always makes up for one missed run, and false skips missed runs. By default, one is made up for unless the next run is nearer. */
   catchUp?: boolean;
 }
 
