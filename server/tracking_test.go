@@ -51,7 +51,7 @@ func TestTrackingAcrossConnections(t *testing.T) {
 	require.Equal(t, ok, broadcast.Do("CLIENT", "TRACKING", "ON", "BCAST"))
 	id := strings.Trim(target.Do("CLIENT", "ID"), ":\r\n")
 	target.Do("SUBSCRIBE", "__redis__:invalidate")
-	require.Equal(t, ok, reader.Do("CLIENT", "TRACKING", "ON", "REDIRECT", "999"), "as in 0.3")
+	require.Contains(t, reader.Do("CLIENT", "TRACKING", "ON", "REDIRECT", "999"), "-ERR The client ID")
 	require.Equal(t, ok, reader.Do("CLIENT", "TRACKING", "ON", "REDIRECT", id))
 	require.Equal(t, ":0\r\n", reader.Do("LLEN", "q"))
 

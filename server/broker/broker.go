@@ -79,8 +79,6 @@ type Broker struct {
 	Monitors Monitors
 	PubSub   pubsub.Hub
 
-	WarnedOfRedirect atomic.Bool // CLIENT TRACKING has logged a REDIRECT that it cannot follow
-
 	ACLLog   acl.Log
 	Sentinel Sentinel
 

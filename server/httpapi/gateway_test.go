@@ -174,6 +174,15 @@ func TestGatewayUniqueJobs(t *testing.T) {
 	s.must(400, "POST", "/v1/queues/mail/jobs?unique="+strings.Repeat("x", 513), "x")
 }
 
+func TestGatewayRefusesWhatWouldDoNothing(t *testing.T) {
+	t.Parallel()
+	s := start(t)
+	s.add("mail", "hello", "")
+	for _, path := range []string{"mail:pause?direction=state", "mail:pause?direction=none", "mail:pause?direction=bcast", "*:pause", "*:resume", "m*:purge", "m*:kick"} {
+		s.must(400, "POST", "/v1/queues/"+path, "")
+	}
+}
+
 func TestGatewayCatchUp(t *testing.T) {
 	t.Parallel()
 	s := start(t)

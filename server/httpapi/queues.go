@@ -3,6 +3,8 @@ package httpapi
 import (
 	"cmp"
 	"net/http"
+	"slices"
+	"strings"
 )
 
 func (g gateway) queue(w http.ResponseWriter, r *http.Request) {
@@ -125,6 +127,9 @@ func (g gateway) queueVerb(w http.ResponseWriter, r *http.Request) {
 	nodes, err := reachOf(parameters(r))
 	if err == nil && !ok {
 		err = badRequest("say what to do with the queue: :pause, :resume, :purge or :kick")
+	}
+	if err == nil && !slices.Contains([]string{"", "in", "out", "all"}, strings.ToLower(parameters(r)["direction"])) {
+		err = badRequest("direction is in, out or all; :resume ends a pause")
 	}
 	if err != nil {
 		writeError(w, err)

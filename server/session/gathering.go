@@ -2,6 +2,7 @@ package session
 
 import (
 	"cmp"
+	"slices"
 
 	"github.com/disqo/disqo/server/session/route"
 )
@@ -79,9 +80,11 @@ func (q *requests) gather(r *request) bool {
 func (q *requests) beginGathering(r *request, w route.Needs) {
 	s := q.s
 	if w.Flushes {
-		for _, name := range r.round.Named() {
+		names := slices.Concat(r.round.Named(), s.Node.Shards.LeftAtFollowers()) // followers do not say when those jobs end
+		slices.Sort(names)
+		for _, name := range slices.Compact(names) {
 			if _, own := s.Access.InDatabase(name); own || r.cmd.Name != "flushdb" {
-				w.AddQueue(s.Node.Leader, []byte(name))
+				w.AddWholeKey(s.Node.Leader, []byte(name))
 			}
 		}
 	}

@@ -102,6 +102,9 @@ func (k *Table) unlist(o *Key) {
 	}
 }
 
+// HasQueue reports whether a queue has keys.
+func (k *Table) HasQueue(name string) bool { return k.queues[name] != nil }
+
 // Len returns the number of keys.
 func (k *Table) Len() int { return k.count }
 

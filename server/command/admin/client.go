@@ -62,8 +62,8 @@ func Client(s *session.Session, args [][]byte) {
 		clientTracking(s, rest)
 	case sub == "caching" && len(rest) == 1:
 		clientCaching(s, rest)
-	case sub == "no-touch" && len(rest) == 1: // no queue is evicted by the time of its last use
-		s.Reply.Status("OK")
+	case sub == "no-touch" && len(rest) == 1:
+		clientNoTouch(s, rest[0])
 	default:
 		begin := fault.Reply(errClientSyntax)
 		if line, _ := catalog.UsageOf("CLIENT " + strings.ToUpper(sub)); line == "" {
@@ -71,6 +71,15 @@ func Client(s *session.Session, args [][]byte) {
 		}
 		reply.NoSubcommand(s, begin, "CLIENT", args)
 	}
+}
+
+// clientNoTouch is CLIENT NO-TOUCH ON|OFF. Both mean the same, because no queue is evicted by the time of its last use.
+func clientNoTouch(s *session.Session, mode []byte) {
+	if !arg.Is(mode, "ON") && !arg.Is(mode, "OFF") {
+		s.Fail(fault.ErrSyntax)
+		return
+	}
+	s.Reply.Status("OK")
 }
 
 // clientSetInfo accepts the name and version of a client library, but does not store them.

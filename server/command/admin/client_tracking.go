@@ -11,38 +11,52 @@ import (
 	"github.com/disqo/disqo/server/session/subscriber"
 )
 
-// clientTracking is CLIENT TRACKING ON|OFF [option ...]. It ignores the options that only save invalidations.
+const errRedirect fault.Reply = "ERR The client ID you want redirect to does not exist: " +
+	"name a connection to the same node that has the same user, or subscribes to __redis__:invalidate"
+
+// clientTracking is CLIENT TRACKING ON|OFF [option ...].
 func clientTracking(s *session.Session, rest [][]byte) {
-	if !arg.Is(rest[0], "ON") {
-		s.Subscriber.StopTracking()
-		s.Reply.Status("OK")
+	o, err := parseTracking(s, rest)
+	switch {
+	case err != nil:
+		s.Fail(err)
 		return
+	case arg.Is(rest[0], "ON"):
+		s.Subscriber.StartTracking(o, s.Exec.IsRunning())
+	default:
+		s.Subscriber.StopTracking()
 	}
-	var o subscriber.TrackingOptions
+	s.Reply.Status("OK")
+}
+
+// parseTracking ignores the options that only save invalidations.
+func parseTracking(s *session.Session, rest [][]byte) (o subscriber.TrackingOptions, err error) {
+	if !arg.Is(rest[0], "ON") && !arg.Is(rest[0], "OFF") {
+		return o, fault.ErrSyntax
+	}
 	for i := 1; i < len(rest); i++ {
-		switch arg.Lower(rest[i]) {
-		case "optin":
+		hasValue := i+1 < len(rest)
+		switch word := arg.Lower(rest[i]); {
+		case word == "optin":
 			o.OptIn = true
-		case "optout":
+		case word == "optout":
 			o.OptOut = true
-		case "bcast":
+		case word == "bcast":
 			o.Broadcast = true
-		case "prefix":
+		case word == "noloop":
+		case word == "prefix" && hasValue:
 			i++
-		case "redirect":
+		case word == "redirect" && hasValue:
 			i++
-			if i < len(rest) {
-				o.Redirect = redirectTarget(s, rest[i])
+			o.Redirect = redirectTarget(s, rest[i])
+			if o.Redirect == nil {
+				return o, errRedirect
 			}
-			if o.Redirect == nil && s.WarnedOfRedirect.CompareAndSwap(false, true) { // released versions accept it
-				s.Log.Warn("CLIENT TRACKING cannot redirect to that connection; "+
-					"invalidations go to the client itself, which needs RESP3; "+
-					"name a connection to the same node that has the same user or subscribes to __redis__:invalidate", "client", s.Client.Addr)
-			}
+		default:
+			return o, fault.ErrSyntax
 		}
 	}
-	s.Subscriber.StartTracking(o, s.Exec.IsRunning())
-	s.Reply.Status("OK")
+	return o, nil
 }
 
 // redirectTarget returns the client with an id, or nil if this client may not send it invalidations.

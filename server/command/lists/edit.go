@@ -161,8 +161,11 @@ func Rename(onlyNew bool) func(*session.Session, [][]byte) {
 	}
 }
 
-// rename renames a list if the nodes have the memory for that. EXEC has asked for all its commands.
+// rename renames a list if nothing is lost, and the nodes have the memory for that. EXEC has asked for the memory of all its commands.
 func rename(s *session.Session, from, to []byte) error {
+	if err := checkRename(s, from, to); err != nil {
+		return err
+	}
 	if !s.Exec.IsRunning() {
 		if err := s.Node.Queues.AdmitRename(from, to); err != nil {
 			return err

@@ -92,9 +92,12 @@ func Expire(name string, form timeForm) func(*session.Session, [][]byte) {
 }
 
 func expireAt(s *session.Session, list []byte, at unit.Millis, condition expiryCondition) {
+	partial := checkOnlyQueued(s, ttlInstead, list)
 	switch length := s.Node.Shards.QueueLen(list); {
 	case length == 0 || !condition.allows(s.Node.Shards.ExpiresAt(list), at):
 		s.Reply.Int(0)
+	case partial != nil:
+		s.RefuseList(partial)
 	case at <= s.Node.Clock.Now():
 		reply.Removed(s, 1, s.Node.Queues.Trim(list, length, 0))
 	default:

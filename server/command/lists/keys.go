@@ -15,6 +15,10 @@ import (
 // DEL list [list ...]
 func Del(s *session.Session, args [][]byte) {
 	s.Atomically(args[1:], session.ForWriting, func() {
+		if err := checkOnlyQueued(s, purgeInstead, args[1:]...); err != nil {
+			s.RefuseList(err)
+			return
+		}
 		deleted, err := s.Node.Queues.DeleteLists(args[1:])
 		reply.Removed(s, deleted, err)
 	})
@@ -65,6 +69,10 @@ func Flush(all bool) func(*session.Session, [][]byte) {
 			prefix := ""
 			if !all {
 				prefix = string(s.Access.FullName(nil))
+			}
+			if queue, found := s.Node.Shards.FindUnqueuedJobs(prefix, deletes); found {
+				s.RefuseList(unqueuedJobsError(s, queue, "first delete the jobs of such queues with QPURGE"))
+				return
 			}
 			s.Node.Shards.RelyOnAllRemovals(deletes)
 			s.Node.Shards.ListsWith([]string{prefix}, func(full string) bool {

@@ -17,6 +17,7 @@ type pauseArgs struct {
 }
 
 func parsePause(args [][]byte) (a pauseArgs, err error) {
+	asksState := false // as in Disque, BCAST alone passes the state on
 	for i, word := range args[2:] {
 		switch {
 		case arg.Is(word, "none"):
@@ -31,10 +32,16 @@ func parsePause(args [][]byte) (a pauseArgs, err error) {
 		case arg.Is(word, "all"):
 			a.pause = model.PauseIn | model.PauseOut
 			a.set = true
-		case arg.Is(word, "state"), a.scope.Take(word):
+		case arg.Is(word, "state"):
+			asksState = true
+		case a.scope.Take(word):
+			asksState = asksState || arg.Is(word, "bcast")
 		default:
 			return a, arg.UsageError(fault.ErrSyntax, "PAUSE", args, i+2)
 		}
+	}
+	if !a.set && !asksState {
+		return a, fault.Reply("ERR PAUSE needs a mode: IN, OUT or ALL pauses the queue, NONE resumes it, and STATE shows its mode")
 	}
 	return a, nil
 }
@@ -57,6 +64,11 @@ func runPause(s *session.Session, args [][]byte) (model.Pause, error) {
 	a, err := parsePause(args)
 	if err != nil {
 		return 0, err
+	}
+	if endsPause := a.pause == 0 && s.Node.Shards.PauseState(name) != 0; a.set && !endsPause {
+		if err := checkNoPattern(s, name); err != nil {
+			return 0, err
+		}
 	}
 	if a.scope == arg.ScopeCluster && !a.set && !s.Node.Queues.HasImportHold(name) { // a pause-tube must not become a lasting pause
 		a.pause = s.Node.Queues.OperatorPause(name)

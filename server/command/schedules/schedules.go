@@ -116,6 +116,9 @@ func checkSchedule(sc *schedule.Schedule, cfg *config.Config, n *node.Node) erro
 	if len(sc.Name) == 0 || len(sc.Name) > schedule.NameMax {
 		return fault.Reply("ERR the name of a schedule has 1 to 400 bytes")
 	}
+	if n.Shards.IsSortedSet(sc.Add[0]) {
+		return model.ErrWrongType
+	}
 	rules := n.Rules.Book().For(sc.Add[0])
 	spec, err := parseScheduled(sc.Add, cfg, rules, n.Queues.DefaultCopies())
 	if err == nil && rules != nil {

@@ -44,16 +44,16 @@ func (r *Round) Failed() bool { return r.failed }
 func (r *Round) Named() []string { return slices.Sorted(maps.Keys(r.named)) }
 
 // Gathered reports whether the leader has all queued jobs of a list. If not, call Gather.
-// forMembers says that a command may make it a sorted set.
-func (l *Leader) Gathered(name []byte, forMembers bool) bool {
+// wholeKey says that a command may make it a sorted set, remove it or rename it, so jobs that are not queued matter too.
+func (l *Leader) Gathered(name []byte, wholeKey bool) bool {
 	limited := l.rules.Book().For(name).Limited() // the followers queue none of its jobs
-	if limited && !forMembers {
+	if limited && !wholeKey {
 		return true
 	}
 	ok := true
 	renew := false
 	l.shards.ByQueue(name).Read(func(s *store.Shard) {
-		if forMembers && s.Queues.FollowersMayHaveJobs(name) {
+		if wholeKey && s.Queues.FollowersMayHaveJobs(name) {
 			ok = false
 		} else if !limited {
 			ok, renew = s.Queues.Gathered(l.clock.Now(), l.peers.View().FirstRound, name)

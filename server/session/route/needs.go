@@ -29,8 +29,11 @@ func (w *Needs) Add(v *View, ordered bool, cmd *Traits, args [][]byte) {
 			w.Reads = append(w.Reads, cmd.Reads(args)...)
 		}
 	case cmd.Lists == AddsMembers:
-		if !v.Leader.Gathered(args[1], true) {
-			w.Queues = append(w.Queues, args[1])
+		w.AddWholeKey(v.Leader, args[1])
+	case cmd.WholeKeys:
+		queues, _ := cmd.QueuesIn(args, v.Config)
+		for _, name := range queues {
+			w.AddWholeKey(v.Leader, name)
 		}
 	case cmd.Lists != NoLists, ordered && cmd.changesQueuedJobs():
 		queues, _ := cmd.QueuesIn(args, v.Config)
@@ -43,6 +46,13 @@ func (w *Needs) Add(v *View, ordered bool, cmd *Traits, args [][]byte) {
 // AddQueue adds a queue unless the leader has gathered it.
 func (w *Needs) AddQueue(l Leader, name []byte) {
 	if !l.Gathered(name, false) {
+		w.Queues = append(w.Queues, name)
+	}
+}
+
+// AddWholeKey is AddQueue for a command that must also know whether followers keep jobs that are not queued.
+func (w *Needs) AddWholeKey(l Leader, name []byte) {
+	if !l.Gathered(name, true) {
 		w.Queues = append(w.Queues, name)
 	}
 }

@@ -16,6 +16,8 @@ type Traits struct {
 	Lists  ListUse
 	// Reads returns what it needs to know about queues that the leader has not gathered. It is nil unless the command only reads.
 	Reads func(args [][]byte) []queuequery.Read
+	// WholeKeys says that it removes or renames the lists that it names, so it must know whether followers keep other jobs of them.
+	WholeKeys bool
 	// StaysHere says that it runs at the client's node even if it names a list or its jobs.
 	StaysHere bool
 	// AsksNodes says that it does so too if it has the option CLUSTER; see CutCluster.

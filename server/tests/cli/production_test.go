@@ -140,7 +140,7 @@ redis-cli -e -p 7713 ADDJOB later hello 5000 DELAY 3600
 redis-cli -e -p 7712 -n 3 RPUSH list hello`)
 	const modes = `for queue in "two words" later db3:list; do redis-cli -e -p 7713 PAUSE "$queue" state; done`
 
-	sh.run("redis-cli -e -p 7711 PAUSE '*' out")
+	require.Contains(t, sh.run("redis-cli -p 7711 PAUSE '*' out"), "not a pattern")
 	require.Equal(t, "none\nnone\nnone\n", sh.run(modes), "the guide says that PAUSE takes no pattern")
 	sh.run(pause)
 	require.Equal(t, "out\nout\nout\n", sh.run(modes))

@@ -28,6 +28,7 @@ type mark struct {
 	askedAt  unit.Millis // when that round began
 	renewed  bool        // the next round has begun
 	jobsLeft bool        // in that round, a follower owned jobs that it could not hand over
+	name     string      // of the queue, if jobsLeft is true
 
 	leaders nodeset.Set // that have asked for the queue since it has had a mark
 }
@@ -159,7 +160,11 @@ func (s *Registry) MayMark() bool { return len(s.marks.recent) < marksMax }
 // NoteGathered is called at the leader when all followers have marked a queue. askedAt is when the round began. jobsLeft says
 // that HasOtherJobs was true at one of them.
 func (s *Registry) NoteGathered(name []byte, round uint64, askedAt unit.Millis, jobsLeft bool) {
-	s.setMark(name, &mark{until: askedAt + MarkLasts, round: round, askedAt: askedAt, jobsLeft: jobsLeft, leaders: s.markOf(name).knownTo()})
+	m := &mark{until: askedAt + MarkLasts, round: round, askedAt: askedAt, jobsLeft: jobsLeft, leaders: s.markOf(name).knownTo()}
+	if jobsLeft {
+		m.name = string(name)
+	}
+	s.setMark(name, m)
 }
 
 // UnmarkedLists goes on with a walk through the queues, and returns the lists whose marks must be renewed although no

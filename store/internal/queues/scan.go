@@ -133,7 +133,7 @@ func (s *Registry) Peek(name []byte, from, n int, newest bool, yield func(*model
 	return seen
 }
 
-// ScanListsInTransit calls yield with the names of the queues that have queued jobs, or whose last jobs may be on their way to
+// ScanListsInTransit calls yield with the names of the queues that have queued or other jobs, or whose last jobs may be on their way to
 // another node. The positions are those of ScanQueues.
 func (s *Registry) ScanListsInTransit(now unit.Millis, pos int64, n int, yield func(name string) bool) (next int64, visited int) {
 	end := int64(len(s.queues))
@@ -143,7 +143,7 @@ func (s *Registry) ScanListsInTransit(now unit.Millis, pos int64, n int, yield f
 		}
 		q := s.queues[pos]
 		hasJobs := q != nil && q.live && (q.jobs.Len() > 0 || q.gaveLately(now))
-		if hasJobs {
+		if hasJobs || q.HasOtherJobs() {
 			more = yield(q.name)
 		}
 		pos++

@@ -73,7 +73,7 @@ func (s *Registry) FollowersHaveJobs(name []byte) bool {
 	return m != nil && m.jobsLeft && s.table.View().Role.Leads()
 }
 
-// FollowersMayHaveJobs reports whether the leader must gather a queue again before that can become a sorted set. Followers do not say
+// FollowersMayHaveJobs reports whether the leader must gather a queue again to know FollowersHaveJobs. Followers do not say
 // when their jobs end, and may have got new ones from this node.
 func (s *Registry) FollowersMayHaveJobs(name []byte) bool {
 	q := s.Lookup(name)
