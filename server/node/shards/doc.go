@@ -21,6 +21,7 @@
 //	leases.go         look at deliveries
 //	scan.go           visit all jobs or queues in small steps
 //	names.go          find and count queues by name
+//	whole_keys.go     what DEL or RENAME would leave behind
 //	selection.go      the lists that KEYS or a page of SCAN needs
 //	verify.go         check the data
 //	invariants_*.go   check it after each change, with the build tag invariants

@@ -37,7 +37,7 @@ type Leader interface {
 	IsList(queue []byte) bool
 	InList(id *jobid.ID) (known, listed bool)
 	IsOrdered(queue []byte) bool
-	Gathered(queue []byte, forMembers bool) bool
+	Gathered(queue []byte, wholeKey bool) bool
 }
 
 // Queries says how a node reads queues that are spread over the cluster.

@@ -19,7 +19,7 @@
 //
 //	order and consumers  order, yield, waiters, pauses, ties
 //	QSET                 rules, policy, limiter, rate, breaker, groups, ordered
-//	lists and sets       lists, gaps, list_expiry, list_phases, list_versions, sorted_sets
+//	lists and sets       lists, gaps, list_expiry, list_phases, list_versions, sorted_sets, whole_keys
 //	long work            locks, steps, detached, removals, passed_expiry
 //	export and import    export, list_export, restore
 //	other nodes          holders, supply, consumption, flow, marks, stages, transit, replica_status
