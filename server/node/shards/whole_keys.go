@@ -12,16 +12,21 @@ func (ss *Shards) HasUnqueuedJobs(name []byte) (has bool) {
 	return has
 }
 
-// FindUnqueuedJobs returns a wanted queue with a prefix for which HasUnqueuedJobs is true. wanted may run under a shard's lock.
+// FindUnqueuedJobs returns the first wanted queue, by name, for which HasUnqueuedJobs is true. All wanted names have the prefix. wanted may run
+// under a shard's lock.
 func (ss *Shards) FindUnqueuedJobs(prefix string, wanted func(name string) bool) (queue string, found bool) {
 	elsewhere := ss.LeftAtFollowers()
 	if i := slices.IndexFunc(elsewhere, wanted); i >= 0 {
-		return elsewhere[i], true
+		queue = elsewhere[i]
+		found = true
 	}
 	ss.eachName([]string{prefix}, func(s *store.Shard, name string, _ bool) bool {
-		queue = name
-		found = wanted(name) && s.Queues.HasUnqueuedJobs([]byte(name))
-		return !found
+		comesFirst := !found || name < queue
+		if comesFirst && wanted(name) && s.Queues.HasUnqueuedJobs([]byte(name)) {
+			queue = name
+			found = true
+		}
+		return true
 	})
 	return queue, found
 }
