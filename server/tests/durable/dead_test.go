@@ -23,7 +23,7 @@ func TestRestartKeepsAttributes(t *testing.T) {
 		last := c.Job("q", "last", "PRIORITY", "2")
 		for range 2 {
 			require.Equal(t, "dead", get(c, "q"))
-			require.Equal(t, ":1\r\n", c.Do("NACK", dead, "REASON", "because"))
+			require.Equal(t, ":1\r\n", c.Do("NACK", dead, "DELAY", "0", "REASON", "because"))
 		}
 		require.Equal(t, "waits", get(c, "q"))
 		require.Equal(t, ":1\r\n", c.Do("NACK", wait))

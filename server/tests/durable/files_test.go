@@ -149,7 +149,7 @@ func TestSwitchedOffIsNotMissing(t *testing.T) {
 func TestReloadKeepsLog(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
-	p := servertest.ExecIn(t, dir, "--aof-segment-size", "1mb")
+	p := servertest.ExecIn(t, dir, "--appendonly", "no", "--aof-segment-size", "1mb")
 	c := p.Dial(t)
 	require.Equal(t, "+OK\r\n", c.Do("CONFIG", "SET", "appendonly", "yes"))
 	eventually(t, "the log is on", func() bool { return info(c, "aof_state") == "on" })

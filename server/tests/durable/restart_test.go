@@ -52,7 +52,7 @@ func TestRestartKeepsJobs(t *testing.T) {
 		require.Equal(t, ":1\r\n", c.Do("FASTACK", fast))
 		for range 3 {
 			require.Equal(t, "nacked", get(c, "n"))
-			require.Equal(t, ":1\r\n", c.Do("NACK", nacked))
+			require.Equal(t, ":1\r\n", c.Do("NACK", nacked, "DELAY", "0"))
 		}
 		require.Equal(t, "+in\r\n", c.Do("PAUSE", "paused", "in"))
 		before := c.Do("SHOW", large)

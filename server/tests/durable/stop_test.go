@@ -18,9 +18,9 @@ func TestJobsInMemoryOnly(t *testing.T) {
 		jobs       int
 		told, lost bool
 	}{
-		"in memory":          {jobs: 3, told: true, lost: true},
-		"in memory, no jobs": {told: true},
-		"on disk":            {directives: []string{"--appendonly", "yes"}, jobs: 3},
+		"in memory":          {directives: []string{"--appendonly", "no"}, jobs: 3, told: true, lost: true},
+		"in memory, no jobs": {directives: []string{"--appendonly", "no"}, told: true},
+		"on disk":            {jobs: 3},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()

@@ -16,7 +16,7 @@ import (
 func TestSwitchAtRunTime(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
-	p := servertest.ExecIn(t, dir)
+	p := servertest.ExecIn(t, dir, "--appendonly", "no")
 	c := p.Dial(t)
 	require.Equal(t, "off", info(c, "aof_state"))
 	ids := map[string]string{}

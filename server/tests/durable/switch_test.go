@@ -20,7 +20,7 @@ func TestSwitchFails(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
 	require.NoError(t, os.WriteFile(filepath.Join(dir, "appendonlydir"), []byte("a file"), 0o600))
-	p := servertest.ExecIn(t, dir)
+	p := servertest.ExecIn(t, dir, "--appendonly", "no")
 	c := p.Dial(t)
 	require.Regexp(t, `^-ERR Unable to turn on AOF\. `, c.Do("CONFIG", "SET", "appendonly", "yes"))
 	require.Equal(t, "*2\r\n$10\r\nappendonly\r\n$2\r\nno\r\n", c.Do("CONFIG", "GET", "appendonly"))
@@ -39,7 +39,7 @@ func TestControlledRestart(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
 	conf := filepath.Join(dir, "disqo.conf")
-	require.NoError(t, os.WriteFile(conf, []byte("# mine\n"), 0o600))
+	require.NoError(t, os.WriteFile(conf, []byte("# mine\nappendonly no\n"), 0o600))
 	start := func() *servertest.Process { return servertest.ExecFile(t, conf, dir) }
 	p := start()
 	c := p.Dial(t)
@@ -70,7 +70,7 @@ func TestControlledRestart(t *testing.T) {
 
 	c = start().Dial(t)
 	require.Equal(t, "0", info(c, "registered_jobs"), "the snapshot is loaded only once")
-	p = servertest.Launch(t, t.TempDir(), "--aof-enqueue-jobs-once", "yes")
+	p = servertest.Launch(t, t.TempDir(), "--appendonly", "no", "--aof-enqueue-jobs-once", "yes")
 	require.Equal(t, 1, p.ExitCode(t))
 	require.Contains(t, p.Log(), "there is no append-only file to load")
 }

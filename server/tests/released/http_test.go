@@ -212,8 +212,8 @@ func full(t *testing.T, _ *servertest.Process, seen *facts) {
 
 // portZero records whether http-port 0 opens a port.
 func portZero(t *testing.T, _ *servertest.Process, seen *facts) {
-	port := servertest.Exec(t, "--appendonly", "no", "--http-port", "0").Dial(t).Info("server", "http_port")
-	seen.note(fmt.Sprint(port != "" && port != "0"), "http-port 0 opens a port")
+	info := servertest.Exec(t, "--appendonly", "no", "--http-port", "0").Dial(t).Do("INFO", "server")
+	seen.note(fmt.Sprint(strings.Contains(info, "http_port:")), "http-port 0 opens a port")
 }
 
 func request(t *testing.T, base, line string) (status int, text string) {
