@@ -72,7 +72,7 @@ func TestStrictPriority(t *testing.T) {
 	require.Equal(t, want, r.Fetch("q", len(jobs)+1))
 }
 
-// If no job of a queue has a special priority, the queue has only one line, and its jobs take no memory for attributes.
+// If no job of a queue has a special priority, the queue has only one line, and its jobs get no attributes.
 func TestJobsWithoutAttributesTakeNoExtraMemory(t *testing.T) {
 	t.Parallel()
 	r := storetest.NewShard(t)
@@ -85,6 +85,7 @@ func TestJobsWithoutAttributesTakeNoExtraMemory(t *testing.T) {
 	require.False(t, r.S.Table.HasAttributes())
 	require.Equal(t, used, r.S.Table.Used())
 	require.True(t, r.S.Promote(&id, 5, &r.Fx))
-	require.Equal(t, used+table.AttributesSize, r.S.Table.Used())
+	require.True(t, r.S.Table.HasAttributes())
+	require.Equal(t, used, r.S.Table.Used(), "the job has paid for its attributes when it was added")
 	require.LessOrEqual(t, table.AttributesSize, 40)
 }
