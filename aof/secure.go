@@ -3,6 +3,8 @@ package aof
 import (
 	"errors"
 	"runtime"
+
+	"github.com/disqo/disqo/store/planted"
 )
 
 // Secure is Commit for records that have no copy anywhere else. Under Auto it also waits until they are durable.
@@ -13,7 +15,7 @@ func (l *Log) Secure(pos Pos) error {
 	if err := l.Commit(pos); err != nil || l.Policy() != Auto {
 		return err
 	}
-	if l.reached(pos, true) {
+	if l.reached(pos, true) || planted.Is(planted.UnsyncedSingle) {
 		return nil
 	}
 	err := l.shareSync(pos)
@@ -22,6 +24,9 @@ func (l *Log) Secure(pos Pos) error {
 	}
 	return err
 }
+
+// IsSynced reports whether everything before a position is durable.
+func (l *Log) IsSynced(pos Pos) bool { return l.reached(pos, true) }
 
 // shareSync returns when a position that is written is also synced, by the caller or by another one.
 func (l *Log) shareSync(pos Pos) (err error) {

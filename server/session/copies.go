@@ -32,7 +32,6 @@ type pendingAdd struct {
 	began    unit.Millis  // Ticks() at the start; 0 if the metrics do not need it
 	replaces bool         // the same EXEC or a later command may have removed a job, so this one stays even if the client goes
 	keeps    bool         // the same EXEC may have removed a job, so this one stays even with too few copies
-	refused  atomic.Bool  // the peers have refused the copies of an element, which stays all the same
 	sync     uint16       // the copies that it waits for
 	outcome  atomic.Int32
 	err      error       // of addFailed
@@ -62,9 +61,6 @@ func (a *pendingAdd) Added(err error) {
 		a.short.Store(true)
 	}
 	if a.push {
-		if err != nil {
-			a.refused.Store(true)
-		}
 		err = nil
 	}
 	switch err {
@@ -146,10 +142,9 @@ func (s *Session) Add(spec *model.Spec, timeout unit.Millis, async bool) {
 }
 
 // SecureIfSingle is called when a reply confirms jobs that have waited for so many copies. If they may have only the one here, the
-// reply also waits for the disk. A wait for the default number of copies ends with one when no peer responds.
+// reply also waits for the disk. Only the store knows whether a wait for more copies has ended with one.
 func (s *Session) SecureIfSingle(copies uint16) {
-	view := s.Node.Peers.View()
-	if copies == 1 || view.Responsive().And(view.Reachable).Empty() {
+	if copies == 1 || s.Node.Shards.AwaitsSole() {
 		s.Logged.Add(s.Node.Shards.Logged())
 		s.Logged.Secure()
 	}
@@ -209,7 +204,6 @@ func (s *Session) takePendingAdd(jobs int, push bool) *pendingAdd {
 	a.left.Store(int32(jobs))
 	a.push = push
 	a.keeps = false
-	a.refused.Store(false)
 	return a
 }
 
@@ -247,9 +241,6 @@ func (a *pendingAdd) Step() bool {
 		}
 		if a.began != 0 {
 			s.Stats.Copies.Add(time.Duration(s.Ticks() - a.began))
-		}
-		if a.refused.Load() {
-			a.sync = 1
 		}
 		s.SecureIfSingle(a.sync)
 		if a.unique {

@@ -50,7 +50,7 @@ type Journal struct {
 	// Awaited says that the answer to the change must wait until the records are safe. The delivery of an at-least-once
 	// job alone does not set it: if its record is lost, the job is delivered again.
 	Awaited bool
-	// Sole says that the records have a new job whose sender keeps no copy. It may be confirmed with this copy alone.
+	// Sole says that the change confirms a job that may have no other copy. Earlier records may have that job.
 	Sole bool
 }
 

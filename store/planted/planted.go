@@ -114,6 +114,7 @@ const (
 	LowNumbers             // a restarted owner takes its job back with low numbers, so a later handover seems overtaken
 	NoStock                // a node passes on the jobs that have just come for its workers
 	DroppedSave            // WORKING BODY renews the lease, and keeps the old body
+	UnsyncedSingle         // Secure does not sync
 	numBugs
 )
 
@@ -135,7 +136,7 @@ var names = [numBugs]string{
 	"own clock", "stale body", "stale history", "orphaned lease", "uncounted back-off", "deleting NACK",
 	"blind check", "hasty leaver", "endless wait", "hasty tally", "unnamed silence", "unsent erasure", "forgotten only copy",
 	"retried predecessor", "early displacement", "early sharer", "wanted copies", "trusted silence", "unheard report",
-	"outlived command", "ignored rival", "low numbers", "no stock", "dropped save",
+	"outlived command", "ignored rival", "low numbers", "no stock", "dropped save", "unsynced single copy",
 }
 
 // String returns the fault in a few words.

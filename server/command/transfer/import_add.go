@@ -152,11 +152,8 @@ func (j *jobImport) settle(found model.Presence, err error) {
 	switch it := j.item; {
 	case found != model.Absent:
 		it.outcome = presenceOutcomes[found]
-	case err == nil:
+	case err == nil, err == model.ErrRefused && j.stays:
 		it.outcome = dump.Added
-	case err == model.ErrRefused && j.stays:
-		it.outcome = dump.Added
-		j.sync = 1
 	case taken:
 		it.outcome = dump.KeyTaken
 	case err == model.ErrRemoved, err == model.ErrTooFewNodes, errors.Is(err, aof.ErrBusy):

@@ -20,7 +20,7 @@ type Journal struct {
 	Renewing     atomic.Bool // it replaces an AOF whose files were changed, and is not complete yet
 	Renewal      Renewal
 
-	sole atomic.Uint64 // the aof.Pos after the latest records that are model.Journal.Sole
+	sole atomic.Uint64 // the aof.Pos after the latest change that is model.Journal.Sole
 }
 
 // Renewal writes an AOF again if another program has changed its files.
@@ -161,6 +161,10 @@ func (j *Journal) unreserve(need Reservation) {
 func (j *Journal) append(records *model.Journal, need Reservation) AOFPos {
 	if len(records.Ends) == 0 {
 		j.unreserve(need)
+		if records.Sole {
+			records.Sole = false
+			j.noteSole(j.Log.End())
+		}
 		return AOFPos{}
 	}
 	end := j.Log.Append(records.Buf, records.Ends, need.Bytes)
@@ -179,6 +183,12 @@ func (j *Journal) noteSole(end aof.Pos) {
 			return
 		}
 	}
+}
+
+// AwaitsSole reports whether a job that the store has confirmed with a single copy may not be on the disk yet.
+func (ss *Shards) AwaitsSole() bool {
+	j := ss.journal.Load()
+	return j != nil && !j.Log.IsSynced(aof.Pos(j.sole.Load()))
 }
 
 // Logged returns the position after everything that is in the AOF now.

@@ -316,6 +316,9 @@ func (s *Shard) notifyAdder(h jobid.Handle, err error, fx *model.Effects) {
 	}
 	if a := s.adders[h]; a != nil {
 		delete(s.adders, h)
+		if err == nil || err == model.ErrRefused { // its SYNC may have fallen, and a push succeeds even if its copies are refused
+			s.confirmIfSole(h, fx)
+		}
 		if !s.Claims.copiesEnded(s.Table.Slot(h).ID(), err, fx) {
 			fx.Added = append(fx.Added, model.Added{Adder: a, Err: err})
 		}

@@ -80,8 +80,8 @@ func (s *Shard) takeCopy(now unit.Millis, from nodeset.Node, m *wire.Copy, fx *m
 			s.Table.Copies(h).BecomeProvisional()
 		}
 		s.Table.JournalJob(h, fx)
-		if s.Table.IsRecording() && !m.Holders.Has(from) {
-			fx.Journal.Sole = true
+		if !m.Holders.Has(from) || m.Job.Repl == 1 { // the sender keeps no copy, or is about to drop it
+			s.confirmSole(fx)
 		}
 		s.checkOwner(now, h)
 	} else {
@@ -103,6 +103,21 @@ func (s *Shard) takeCopy(now unit.Millis, from nodeset.Node, m *wire.Copy, fx *m
 	}
 	s.sendAfterAOF(nodeset.Of(from), s.reused.GotJob(wire.GotJob{ID: m.ID}), fx)
 	return nil
+}
+
+// confirmSole is called when a producer or a peer is about to rely on a copy here that may be the only one.
+func (s *Shard) confirmSole(fx *model.Effects) {
+	if s.Table.IsRecording() {
+		fx.Journal.Sole = true
+	}
+}
+
+// confirmIfSole calls confirmSole if this node knows of no second copy of a job.
+func (s *Shard) confirmIfSole(h jobid.Handle, fx *model.Effects) {
+	c := s.Table.Copies(h)
+	if c == nil || s.Table.NumConfirmed(h, c) < 2 {
+		s.confirmSole(fx)
+	}
 }
 
 var errNoBody = errors.New("store: a copy without its body")

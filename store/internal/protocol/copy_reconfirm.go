@@ -130,9 +130,10 @@ func (k *Claims) countCopies(now unit.Millis, c *claim) (count copyCount, known 
 }
 
 // promise returns the error that gives a producer the id of an existing job. count has what other nodes have said about that job.
-func (s *Shard) promise(now unit.Millis, id jobid.ID, producer *model.Spec, count copyCount) *model.Taken {
+func (s *Shard) promise(now unit.Millis, id jobid.ID, producer *model.Spec, count copyCount, fx *model.Effects) *model.Taken {
 	if h := s.Table.Handle(&id); h != 0 {
 		s.makeFirm(h)
+		s.confirmIfSole(h, fx)
 	}
 	if !producer.Scheduled {
 		return &model.Taken{ID: id}

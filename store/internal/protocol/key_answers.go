@@ -67,7 +67,9 @@ func (k *Claims) onClaim(now unit.Millis, from nodeset.Node, m *wire.Claim, fx *
 		answer.Holding = s.holdingOf(now, &counted)
 	}
 	if answer.HasCopy {
-		s.makeFirm(s.Table.Handle(&counted))
+		h := s.Table.Handle(&counted)
+		s.makeFirm(h)
+		s.confirmIfSole(h, fx)
 		s.sendAfterAOF(nodeset.Of(from), answer, fx)
 	} else {
 		s.send(nodeset.Of(from), answer, fx)

@@ -157,7 +157,7 @@ func (k *Claims) begin(now unit.Millis, spec *model.Spec, fx *model.Effects) (wa
 		switch id, taken := known.TakenBy(); {
 		case taken && !s.Table.MayBeDone(now, nodeset.Set{}) && spec.Sync <= 1:
 			if s.holdingOf(now, &id).HasCopy || !s.Table.Lives(&id) {
-				return false, s.promise(now, id, spec, copyCount{})
+				return false, s.promise(now, id, spec, copyCount{}, fx)
 			}
 		case !taken && !known.Busy:
 			return s.addClaimed(now, spec, name, fx)
@@ -257,7 +257,7 @@ func (k *Claims) ask(now unit.Millis, c *claim, fx *model.Effects) {
 			k.awaitCopies(now, c, fx)
 			return
 		}
-		k.end(now, c, s.promise(now, id, &c.spec, c.copies[id]), fx)
+		k.end(now, c, s.promise(now, id, &c.spec, c.copies[id], fx), fx)
 	case c.spec.SameLinks && !c.linked.In(c.told):
 		k.end(now, c, model.ErrLinkLost, fx)
 	case c.told.Len()+1 < s.quorum():
