@@ -40,8 +40,7 @@ func (s *sim) runEpisode(r *rand.Rand, e episode) {
 	defer t.reportTo(s)
 	t.byMajority = r.IntN(2) == 0
 	t.net.hasRosters = true
-	t.profile.logs = 1
-	t.useProductionProfile()
+	t.profile.logs = defaultLogs
 	t.note("%d nodes; majority rule: %t", t.o.Nodes, t.byMajority)
 	t.startNodes()
 	t.spreadMembership()

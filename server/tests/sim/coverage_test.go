@@ -17,7 +17,7 @@ var leastMade = map[int][]string{
 		"many schedules", "stale token, other holder", "wrong clock",
 	},
 	10: {
-		consumerCheck, movesCheck,
+		consumerCheck, movesCheck, singleCopyCheck,
 		"expiry", "key is kept", "late reply", "moved", "order", "push in time", "removed node", "returned node", "scale down",
 		"silent consumer", "starved", "statistics", "transaction", "turns",
 	},

@@ -186,6 +186,8 @@ func (n *faultInjector) powerLoss(p *proc, down unit.Millis) {
 // alwaysSyncs reports whether a node replies only when the data is synced. Then a power loss cannot lose it.
 func (p *proc) alwaysSyncs() bool { return p.logged && p.policy == aof.Always }
 
+func (p *proc) syncsByDefault() bool { return p.logged && p.policy == aof.Auto }
+
 // endAndRestart ends a process, which leaves disk behind, and starts it again after some time. The jobs in held that
 // the node does not have then are counted as lost.
 func (n *faultInjector) endAndRestart(p *proc, disk *memfs.FS, held []*job, down unit.Millis) {

@@ -114,17 +114,25 @@ func (j *job) wasForgiven(from, to unit.Millis) bool {
 	return slices.ContainsFunc(j.forgiven, func(at unit.Millis) bool { return at >= from && at <= to })
 }
 
-// checkMayBeDead checks that a job is dead at a node only if it was buried or has used its tries.
+// checkMayBeDead checks that a job is dead at a node only if it was buried, has expired or has used its tries.
 func (c *clients) checkMayBeDead(p *proc, j *job) {
 	isDead := false
+	expired := false
 	tries := 0
 	p.get(j, func(v *model.Job) {
 		isDead = v.State == model.Dead
+		expired = diedOfExpiry(v)
 		if isDead {
 			tries = int(v.Attributes.Tries)
 		}
 	})
 	if !isDead || j.buries > 0 {
+		return
+	}
+	if expired {
+		if c.s.violates("died", j, !c.s.mayDieOfExpiry(j, c.s.now)) {
+			c.s.fail("died", j, "%v has died of expiry at node %d; its TTL ends in %d ms", j, p.num, j.expires-c.s.now)
+		}
 		return
 	}
 	if c.s.violates("died", j, j.maxTries == 0 || tries < j.maxTries || c.failed(j) < j.maxTries) {

@@ -65,6 +65,7 @@
 //	limit_probes.go  the same while the leader changes, and turns of groups
 //	leaders.go    the checks that the nodes agree on a leader
 //	dead.go       jobs that fail: NACK, BURY, KICK
+//	expiry.go     what the end of its TTL does to a job
 //	purges.go     QPURGE
 //	purge_states.go QPURGE STATE
 //	backlogs.go   reads of queues that are no lists
@@ -95,6 +96,7 @@
 //	removed.go    lets a node return that was forgotten for good
 //	zones.go      the checks that copies are in different zones, and the loss of a zone
 //	promises.go   the check that a confirmed copy survives a crash
+//	single_copy.go the check that a job with a single copy survives a power loss
 //	waits.go      the check that no consumer waits while another node has a job
 //	starvation.go the check that busy consumers get the older and more urgent jobs of another node
 //	calm.go       the checks that a job moves once in a large cluster, and that no worker is idle beside it
@@ -105,8 +107,8 @@
 //	model_replies.go  removes from replies what may differ
 //	unrestricted.go   any commands from all clients at once, while a node fails
 //	model_losses.go   the check that those commands lose no job
-//	production.go     a stricter comparison, with profile production
-//	production_probes.go the job defaults of that profile, and the replies while a node is unreachable
+//	production.go     a stricter comparison, of commands that name no scope
+//	production_probes.go the job defaults, and the replies while a node is unreachable
 //	production_down.go   that comparison while one node is down
 //	answers.go       compares exports and counts with the confirmed jobs
 //	answers_faults.go the faults and changes meanwhile

@@ -52,17 +52,19 @@ func (s *sim) checkQueued() {
 // restartAll ends all nodes at the same time, and starts them again. The jobs that were in a queue must be in one again
 // soon, not only after their RETRY.
 func (s *sim) restartAll() {
-	if slices.ContainsFunc(s.procs, func(p *proc) bool { return !p.alwaysSyncs() }) {
+	if slices.ContainsFunc(s.procs, func(p *proc) bool { return !p.alwaysSyncs() && !p.syncsByDefault() }) {
 		return
 	}
 	c := &s.clients
+	inOrder := s.rng.IntN(2) == 0
+	keepsAtMostOnce := inOrder || !slices.ContainsFunc(s.procs, (*proc).syncsByDefault) // only "always" logs each delivery first
 	queued := []*job{}
 	c.eachOpenJob(func(j *job) {
-		if c.isIn(model.Queued, j) {
+		mustReturn := keepsAtMostOnce || !j.atMostOnce
+		if mustReturn && c.isIn(model.Queued, j) {
 			queued = append(queued, j)
 		}
 	})
-	inOrder := s.rng.IntN(2) == 0
 	for _, p := range s.procs {
 		p.faults.begin(nodeDown)
 		if down := unit.Millis(s.rng.Int64N(5 * second)); inOrder {
@@ -133,6 +135,9 @@ func (s *sim) drain() {
 		if s.remaining() > 0 {
 			empty = s.now + drainPace
 		}
+		if empty-began > drainTime/2 { // by now, consumers have acknowledged what they have got
+			s.ackSpent()
+		}
 		if empty-began > drainTime {
 			s.failDrain()
 		}
@@ -146,6 +151,7 @@ func (s *sim) drain() {
 
 // checkMemory checks that no memory is in use when the unused queues are removed.
 func (s *sim) checkMemory() {
+	s.purgeExpired()
 	s.advance(s.now + queueIdleTime)
 	for _, p := range s.procs {
 		parts := p.node.Shards.MemoryParts() // settings and deleted schedules stay for a week
@@ -199,7 +205,7 @@ func (s *sim) checkLost() {
 			continue
 		}
 		gone := j.acked == 0 && !j.ackSent
-		why := cmp.Or(deleted.when(j.deleted), expired.when(s.now >= j.expires), j.mayBeLost())
+		why := cmp.Or(deleted.when(j.deleted), expired.when(s.dropsExpired() && s.now >= j.expires), j.mayBeLost())
 		if s.violates("lost", j, gone, why.when(gone)) {
 			s.fail("lost", j, "%v is lost, although ADDJOB returned its ID; %d nodes lost their copy", j, j.lost)
 		}
@@ -213,16 +219,13 @@ func (s *sim) checkLost() {
 func (c *clients) checkExists(j *job) {
 	s := c.s
 	hidden := slices.ContainsFunc(j.holders, func(h holder) bool { return !h.p.alive })
-	if !j.answered || j.atMostOnce || j.settled() || j.ackSent || hidden || s.now >= s.earliestExpiry(j) {
+	if !j.answered || j.atMostOnce || j.settled() || j.ackSent || hidden || s.dropsExpired() && s.now >= s.earliestExpiry(j) {
 		return
 	}
 	if gone := !c.lives(j); s.violates("lost", j, gone, j.mayBeLost().when(gone)) {
 		s.fail("lost", j, "%v is lost %d ms before the end of its TTL; %d nodes lost their copy", j, j.expires-s.now, j.lost)
 	}
 }
-
-// earliestExpiry returns when the first node may take the TTL of a job to be over.
-func (s *sim) earliestExpiry(j *job) unit.Millis { return j.expires - second - s.clockSkew() }
 
 // checkPause pauses a queue for all nodes. One node is down meanwhile, and another joins later. Both must hear of it.
 func (s *sim) checkPause() {

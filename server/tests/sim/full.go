@@ -52,9 +52,7 @@ func (s *sim) fillAndDrain() {
 	r := rand.New(rand.NewPCG(s.o.Seed, 85))
 	f := &fullCluster{side: newSide(s.o, r, drawFrom(r, []int{1, 2, 3, 3, 4, 5, 5, 5})), counter: s, draws: r}
 	defer f.reportTo(s)
-	if r.IntN(2) == 0 {
-		f.useProductionProfile()
-	}
+	f.profile.disque = r.IntN(100) < disquePercent
 	f.startNodes()
 	f.advance(firstRound)
 	for i, load := range drawWorkloads(r) {

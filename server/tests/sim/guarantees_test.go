@@ -20,10 +20,13 @@ type proof struct {
 
 // proofs has the promises of docs/reference/guarantees.md by their titles. TestPlanted runs the proofs.
 var proofs = map[string][]proof{
-	"At least once":      {{"lost", planted.StaleReplayStart}, {"stuck", planted.NoRequeue}, {"stuck", planted.NoAudit}, {lossCheck, planted.DeletingNack}},
-	"At most once":       {{"twice", planted.UnloggedOnce}},
-	"Replication":        {{"copies", planted.OneCopyLess}, {"sent once", planted.Resend}},
-	"Durability":         {{"promise", planted.GotJobBeforeLog}, {"recovery", planted.AckBeforeSync}, {"promise", planted.SkipDirSync}},
+	"At least once": {{"lost", planted.StaleReplayStart}, {"stuck", planted.NoRequeue}, {"stuck", planted.NoAudit}, {lossCheck, planted.DeletingNack}},
+	"At most once":  {{"twice", planted.UnloggedOnce}},
+	"Replication":   {{"copies", planted.OneCopyLess}, {"sent once", planted.Resend}},
+	"Durability": {
+		{"promise", planted.GotJobBeforeLog}, {"recovery", planted.AckBeforeSync}, {"promise", planted.SkipDirSync},
+		{singleCopyCheck, planted.UnsyncedSingle},
+	},
 	"Repair":             {{"repair", planted.LostForGood}},
 	"Stop check":         {{safeCheck, planted.BlindCheck}, {keptCheck, planted.BlindCheck}, {progressCheck, planted.LostForGood}},
 	"Membership changes": {{workCheck, planted.HastyLeaver}, {replyCheck, planted.EndlessWait}},

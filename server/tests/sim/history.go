@@ -30,7 +30,7 @@ func (c *clients) writeEvent(format string, a ...any) {
 	if c.s.o.History == nil || c.s.o.Job < 1 || c.s.o.Job > len(c.jobs) {
 		return
 	}
-	if j := c.jobs[c.s.o.Job-1]; c.isKnown(j) || !j.settled() && c.s.now <= j.lastsUntil() {
+	if j := c.jobs[c.s.o.Job-1]; c.isKnown(j) || c.isExpected(j) {
 		c.writeHistory(j, format, a...)
 	}
 }

@@ -226,7 +226,7 @@ const repairCheckTime = second
 func (s *sim) watchRepairs() {
 	c := &s.clients
 	c.eachOpenJob(func(j *job) {
-		if s.now+repairCheckTime >= s.earliestExpiry(j) {
+		if s.dropsExpired() && s.now+repairCheckTime >= s.earliestExpiry(j) {
 			c.checkExists(j)
 		}
 		if j.lost > 0 && j.answered && c.safeCopies(j) >= j.sync {

@@ -88,7 +88,7 @@ func (u *undo) drain(p *proc, list bool) {
 
 // start starts the nodes, and chooses one with a role to be away.
 func (u *undo) start(role string) {
-	u.profile.logs = 1
+	u.profile.logs = defaultLogs
 	u.startNodes()
 	u.advance(firstRound)
 	u.away = u.checkOneLeader(u.procs, 0)

@@ -102,11 +102,17 @@ func (c *clients) add(j *job) *job {
 	return j
 }
 
+// isExpected reports whether clients still expect a job, if only as a dead one.
+func (c *clients) isExpected(j *job) bool {
+	dropped := c.s.dropsExpired() && c.s.now > j.lastsUntil()
+	return !j.settled() && !dropped
+}
+
 // eachOpenJob calls yield for each job that clients still expect, and removes the others from openJobs.
 func (c *clients) eachOpenJob(yield func(j *job)) {
 	kept := c.openJobs[:0]
 	for _, j := range c.openJobs {
-		if !j.settled() && c.s.now <= j.lastsUntil() {
+		if c.isExpected(j) {
 			kept = append(kept, j)
 			yield(j)
 		}

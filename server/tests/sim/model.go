@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/disqo/disqo/server/config"
 	"github.com/disqo/disqo/store/model"
 	"github.com/disqo/disqo/store/nodeset"
 	"github.com/disqo/disqo/store/unit"
@@ -67,7 +68,7 @@ type twin struct {
 // runComparison runs only those parts of a seed that have their own nodes.
 func runComparison(o Options) *Result {
 	return runParts(o, (*sim).compareWithOneNode, (*sim).compareTubes, (*sim).probeTenant, (*sim).operate, (*sim).compareProduction,
-		(*sim).compareWithNodeDown, (*sim).fillAndDrain, (*sim).probeReplace, (*sim).checkAnswers, (*sim).probeCalm)
+		(*sim).compareWithNodeDown, (*sim).fillAndDrain, (*sim).probeReplace, (*sim).checkAnswers, (*sim).probeCalm, (*sim).probeSingleCopy)
 }
 
 // runParts runs some of those parts, until one fails.
@@ -97,6 +98,7 @@ func runAndCompare(o Options) *Result {
 func (s *sim) compareWithOneNode() {
 	m := newComparison(s, rand.New(rand.NewPCG(s.o.Seed, 11)))
 	defer m.end()
+	m.drawDefaults()
 	m.start()
 	at := unit.Millis(firstRound)
 	for range modelRounds {
@@ -112,6 +114,14 @@ func newComparison(s *sim, rng *rand.Rand) *comparison {
 	m.one = m.newSide(1)
 	m.cluster = m.newSide(2 + rng.IntN(6))
 	return m
+}
+
+// drawDefaults is called before start. The default back-off gets times that end between two rounds; production.go has its real ones.
+func (m *comparison) drawDefaults() {
+	for _, s := range []*side{m.one, m.cluster} {
+		s.profile.disque = chance(disquePercent, s.o.Seed, 12)
+		s.sessionConfig().Get().DefaultBackoff = config.Backoff{First: 5, Max: 6}
+	}
 }
 
 func (m *comparison) start() {
@@ -146,7 +156,7 @@ func (m *comparison) newSide(nodes int) *side { return newSide(m.s.o, m.rng, nod
 // newSide returns a system without faults, whose clocks agree.
 func newSide(o Options, rng *rand.Rand, nodes int) *side {
 	s := newSim(Options{Seed: o.Seed, Nodes: nodes, Time: time.Millisecond, Check: o.Check, Job: min(o.Job, 0), History: o.History})
-	s.profile = profile{latency: 1 + rng.Int64N(3), outbox: 64 << 20, segment: 64 << 10, logs: rng.IntN(2)}
+	s.profile = profile{latency: 1 + rng.Int64N(3), outbox: 64 << 20, segment: 64 << 10, logs: drawFrom(rng, []logging{noLogs, syncedLogs, defaultLogs, defaultLogs})}
 	s.plan = nil
 	s.clients.limited = nil
 	s.clients.directives = nil

@@ -109,7 +109,7 @@ var modelCases = map[string]string{
 		A GETJOB FROM q
 		wait 1s
 		L QSET q BREAKER 1 100
-		A NACK #j
+		A NACK #j DELAY 0
 		wait 1s
 		B GETJOB NOHANG FROM q`,
 	"the reason of a free NACK before the first delivery": `
@@ -213,7 +213,7 @@ var modelCases = map[string]string{
 	"two acknowledgements beside an ADDJOB": `
 		A ADDJOB q j 0 REPLICATE 1 KEEP 100; ADDJOB q k 0 REPLICATE 1; ADDJOB q l 0 REPLICATE 1
 		A GETJOB WITHTOKEN COUNT 3 FROM q
-		A NACK #j #k #l
+		A NACK #j #k #l DELAY 0
 		A GETJOB WITHTOKEN COUNT 3 FROM q
 		B MULTI; ACKJOB #j:0; ACKJOB #j RESULT late; ACKJOB #k:1; ACKJOB #k; ACKJOB #l:1 #l:0; ADDJOB q m 0; EXEC
 		wait 20ms`,
@@ -282,6 +282,7 @@ var modelCases = map[string]string{
 		B reconnects`, 2),
 }
 
+// Each case runs with both profiles.
 func TestCasesOfTheModel(t *testing.T) {
 	t.Parallel()
 	for name, script := range modelCases {
@@ -299,6 +300,8 @@ func compareScript(t *testing.T, s *sim, script string) {
 	m := &comparison{s: s, rng: rand.New(rand.NewPCG(s.o.Seed, 1))}
 	m.one = m.newSide(1)
 	m.cluster = m.newSide(3)
+	m.one.profile.disque = s.o.Seed%2 == 0
+	m.cluster.profile.disque = m.one.profile.disque
 	defer m.end()
 	m.start()
 	m.advance(firstRound)

@@ -48,7 +48,7 @@ func (s *sim) operate() {
 	defer t.reportTo(s)
 	t.byMajority = r.IntN(2) == 0
 	t.net.hasRosters = true
-	t.note("%d nodes; majority rule: %t; AOF: %t", t.o.Nodes, t.byMajority, t.profile.logs > 0)
+	t.note("%d nodes; majority rule: %t; AOF: %t", t.o.Nodes, t.byMajority, t.profile.logs != noLogs)
 	t.startNodes()
 	t.spreadMembership()
 	t.members = slices.Clone(t.procs)

@@ -50,7 +50,7 @@ func (t *operator) disturbAround(absent int, step func(), cutOff ...*proc) {
 func (t *operator) beginOutage() {
 	p := t.drawMember()
 	ops := []Op{opFreeze, opPartition, opBrokenLink}
-	if p.alwaysSyncs() {
+	if p.logged {
 		ops = append(ops, opKill)
 	}
 	o := &outage{op: drawFrom(t.draws, ops), node: p}

@@ -52,9 +52,10 @@ func (c *clients) endWait(w *jobWaiter, reply string) {
 	case "done":
 		wrong = !j.fastAcked && (!j.ackSent || j.hasOnlyFailed())
 	case "dead":
-		wrong = j.buries == 0 && j.maxTries == 0 && !slices.ContainsFunc(j.requests, (*request).acksFailure)
+		wrong = j.buries == 0 && j.maxTries == 0 && !s.mayDieOfExpiry(j, s.now) && !slices.ContainsFunc(j.requests, (*request).acksFailure)
 	case "gone":
-		over := j.deleted || j.ackSent || j.movedAt > 0 || j.atMostOnce && j.delivered > 0 || s.now+s.clockSkew()+longestFault > j.expires
+		dropped := s.dropsExpired() && s.now+s.clockSkew()+longestFault > j.expires
+		over := j.deleted || j.ackSent || j.movedAt > 0 || j.atMostOnce && j.delivered > 0 || dropped
 		wrong = !over && c.lives(j)
 		why = cmp.Or(s.faultAtHolder(j, erasing, j.added), w.fault(erasing), w.lostHolder())
 	default: // only a node that stops or is short of memory gives no outcome

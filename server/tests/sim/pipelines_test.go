@@ -42,7 +42,7 @@ func TestPipelinesWaitTogether(t *testing.T) {
 		"MULTI, RPUSH log x, LTRIM log -3 -1, EXEC, PING":         true,
 		"RPUSH log x, PUBLISH news x, NONSENSE, ECHO y":           true,
 		"RPUSH log x, ADDJOB mail x 0, LLEN log":                  true,
-		"MULTI, ADDJOB mail x 0, EXEC, PING, QLEN other":          true,
+		"MULTI, ADDJOB mail x 0, EXEC, PING, QLEN other LOCAL":    true,
 		"MULTI, RPUSH log x, PUBLISH news x, EXEC":                true,
 		"ADDJOB mail x 0, QLEN mail":                              false,
 		"RPUSH log x, ADDJOB mail x 0, LLEN mail":                 false,

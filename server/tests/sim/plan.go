@@ -103,10 +103,11 @@ type profile struct {
 	segment      int64       // size of a log segment, bytes
 	drift        int64       // largest error of a clock's speed, millionths
 	clockJump    unit.Millis // largest error of a clock when its process starts, milliseconds
-	logs         int         // which nodes have a log: 0: none, 1: all, with the policy always, 2: random nodes, with random policies
-	zones        int         // 0: the nodes have none
-	proxies      bool        // each bus port is behind one
-	majority     bool        // the plan runs with cluster-require-majority
+	logs         logging
+	zones        int  // 0: the nodes have none
+	proxies      bool // each bus port is behind one
+	majority     bool // the plan runs with cluster-require-majority
+	disque       bool // the nodes have profile disque
 
 	queues      int
 	adds        int // per minute
@@ -130,6 +131,19 @@ type profile struct {
 	calmPeriod  int64 // time without faults between two such periods, milliseconds
 }
 
+// disquePercent is how many seeds have profile disque, in the parts whose checks know both profiles.
+const disquePercent = 20
+
+// logging says which nodes have a log, and with which policy.
+type logging uint8
+
+const (
+	noLogs      logging = iota
+	defaultLogs         // all, with the policy auto
+	syncedLogs          // all, with the policy always
+	mixedLogs           // random nodes, with random policies
+)
+
 func drawProfile(r *rand.Rand) profile {
 	some := func(percent int, draw func() int64) int64 {
 		if r.IntN(100) < percent {
@@ -140,7 +154,8 @@ func drawProfile(r *rand.Rand) profile {
 	upTo := func(n int64) func() int64 { return func() int64 { return 1 + r.Int64N(n) } }
 	w := profile{
 		latency: 1 + r.Int64N(10), loss: int(some(50, upTo(20))), misdelivered: int(some(25, upTo(20))), outbox: 64 << (10 + r.IntN(6)),
-		diskLag: r.Int64N(10), segment: 16 << (10 + r.IntN(4)), drift: some(50, upTo(500)), clockJump: unit.Millis(some(50, upTo(5*second))), logs: r.IntN(3),
+		diskLag: r.Int64N(10), segment: 16 << (10 + r.IntN(4)), drift: some(50, upTo(500)), clockJump: unit.Millis(some(50, upTo(5*second))),
+		logs:   drawFrom(r, []logging{noLogs, defaultLogs, syncedLogs, defaultLogs, mixedLogs, defaultLogs}),
 		queues: 1 + r.IntN(5), adds: 60 + r.IntN(400), atMostOnce: int(some(70, upTo(50))), delays: int(some(60, upTo(30))), ttls: int(some(60, upTo(20))),
 		asyncs: int(some(50, upTo(20))), retry: 1 + r.IntN(20), copies: 1 + r.IntN(4), body: 1 << (4 + r.IntN(8)), lateAcks: r.IntN(40),
 		faultPause: 500 + r.Int64N(10*second), faultPeriod: 10*second + r.Int64N(80*second), calmPeriod: 40*second + r.Int64N(60*second),
@@ -161,18 +176,21 @@ func drawProfile(r *rand.Rand) profile {
 		w.faults = append(w.faults, opWipeZone)
 		w.weights = append(w.weights, 1+r.IntN(4))
 	}
+	w.disque = r.IntN(100) < disquePercent
 	return w
 }
 
 // drawLog draws whether a node has a log, and its policy.
 func (w *profile) drawLog(r *rand.Rand) (logged bool, policy aof.Policy) {
 	switch w.logs {
-	case 0:
+	case noLogs:
 		return false, aof.No
-	case 1:
+	case defaultLogs:
+		return true, aof.Auto
+	case syncedLogs:
 		return true, aof.Always
 	}
-	return r.IntN(4) > 0, []aof.Policy{aof.Always, aof.EverySec, aof.No}[r.IntN(3)]
+	return r.IntN(4) > 0, drawFrom(r, []aof.Policy{aof.Auto, aof.Auto, aof.Always, aof.EverySec, aof.No})
 }
 
 // drawClockJump draws the error of a clock when its process starts.

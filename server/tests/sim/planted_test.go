@@ -84,6 +84,19 @@ func TestPlantedEarlySharer(t *testing.T) {
 	}
 }
 
+// No case of that check passes by accident.
+func TestPlantedUnsyncedSingle(t *testing.T) {
+	planted.Choose(planted.UnsyncedSingle)
+	defer planted.Choose(planted.None)
+	for _, c := range singleCopyCases {
+		t.Run(c.name, func(t *testing.T) {
+			f := c.result(1).Failure
+			require.NotNil(t, f)
+			require.Equal(t, singleCopyCheck, f.Kind, f.Text)
+		})
+	}
+}
+
 // The report of a failure has the steps that cause it, the history of the job, and the command that repeats it.
 func TestExplain(t *testing.T) {
 	planted.Choose(planted.OneSidedKey)

@@ -243,7 +243,9 @@ func (p *proc) logOptions() persistence.Options {
 func (p *proc) tickLog() {
 	if p.logged {
 		p.in(unit.Millis(second/2+p.s.rng.Int64N(second/2)), func() {
-			p.node.AOF.RunDue()
+			if !p.s.logsRest {
+				p.node.AOF.RunDue()
+			}
 			p.tickLog()
 		})
 	}

@@ -6,17 +6,16 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/disqo/disqo/server/config"
 	"github.com/disqo/disqo/store/model"
 	"github.com/disqo/disqo/store/unit"
 )
 
-// With profile production, commands on plain queues cover the cluster, and see every change that was confirmed before. So this
+// By default, commands on plain queues cover the cluster, and see every change that was confirmed before. So this
 // comparison with a single node is stricter than that of model.go: no command gets the CLUSTER option, each follows the previous reply
 // at once, and no read is repeated.
 
 const (
-	productionCheck = "production" // with profile production, a cluster replies as a single node does, directly after a change at any node
+	productionCheck = "production" // a cluster replies as a single node does, directly after a change at any node
 
 	productionRounds      = 6
 	productionRoundSteps  = 20
@@ -56,10 +55,10 @@ type form struct {
 	command string
 }
 
-// production is a comparison in which both systems have the profile.
+// production is that comparison.
 type production struct{ *comparison }
 
-// compareProduction runs that comparison, and the probes of the profile. It has its own nodes.
+// compareProduction runs that comparison, and the probes of the defaults. It has its own nodes.
 func (s *sim) compareProduction() {
 	m := production{newComparison(s, rand.New(rand.NewPCG(s.o.Seed, 61)))}
 	m.check = productionCheck
@@ -80,21 +79,9 @@ func (s *sim) compareProduction() {
 
 // begin starts both systems, and connects their clients.
 func (m production) begin() {
-	m.one.useProductionProfile()
-	m.cluster.useProductionProfile()
 	m.start()
 	m.advance(firstRound)
 	m.connectClients()
-}
-
-// useProductionProfile is called before the nodes start.
-func (s *side) useProductionProfile() {
-	loaded, err := config.Load([]string{"--profile", "production", "--cluster-node-timeout", strconv.Itoa(nodeTimeout)})
-	if err != nil {
-		panic(err)
-	}
-	loaded.Get().User = s.config.Get().User
-	s.config = loaded
 }
 
 // connectClients connects clients to random nodes. All use the same database, and the first one has all permissions.

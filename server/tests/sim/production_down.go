@@ -10,11 +10,11 @@ import (
 	"github.com/disqo/disqo/store/unit"
 )
 
-// While one node is down, a cluster with profile production answers as a single node does. This is the comparison of production.go, in
+// While one node is down, a cluster answers as a single node does. This is the comparison of production.go, in
 // which one node after another stops or is killed between two rounds, and returns before a later one.
 
 const (
-	nodeDownCheck = "node down" // with profile production, a cluster replies as a single node does while one node is down
+	nodeDownCheck = "node down" // a cluster replies as a single node does while one node is down
 
 	nodeDownRounds = 9
 	downTime       = 3 * second // from the end of a round until a node stops or starts; the next round begins much later
@@ -32,7 +32,7 @@ func (s *sim) compareWithNodeDown() {
 	rng := rand.New(rand.NewPCG(s.o.Seed, 67))
 	m := production{newComparison(s, rng)}
 	m.cluster = m.newSide(3 + rng.IntN(4))
-	m.cluster.profile.logs = 1
+	m.cluster.profile.logs = defaultLogs
 	m.check = nodeDownCheck
 	m.one.losesLeases = true
 	m.cluster.losesLeases = true

@@ -8,7 +8,7 @@ import (
 	"github.com/disqo/disqo/store/unit"
 )
 
-// A comparison cannot show that the job defaults of profile production apply, or what a silent node causes. These probes know the
+// A comparison cannot show that the job defaults apply, or what a silent node causes. These probes know the
 // replies themselves.
 
 const (

@@ -7,7 +7,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// This test runs only the part of each seed that has profile production. Run more seeds with -sim.count.
+// This test runs only the strict comparison of each seed. Run more seeds with -sim.count.
 func TestProduction(t *testing.T) {
 	t.Parallel()
 	total := Checks{}

@@ -94,7 +94,7 @@ func (s *sim) mayHaveState(j *job, which purgedState, until unit.Millis) bool {
 	if len(j.formerly) > 0 || !j.answered {
 		return true
 	}
-	mayBeDead := j.buries > 0 || j.maxTries > 0
+	mayBeDead := j.buries > 0 || j.maxTries > 0 || s.mayDieOfExpiry(j, until)
 	waitsForDelay := until+second < j.notBefore && j.buries == 0 && j.faults.since(requeuing, j.added) == "" && len(j.deliveries) == 0
 	return slices.ContainsFunc(j.holders, func(h holder) bool {
 		switch {

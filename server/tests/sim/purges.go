@@ -77,6 +77,8 @@ func (c *clients) sendPurge(p *proc, queue, state string, bcast bool, then func(
 	}
 	if bcast {
 		words = append(words, "bcast")
+	} else if !c.s.profile.disque { // the checks need the moment at which it runs
+		words = append(words, "LOCAL")
 	}
 	reply := p.askNow(then, words...)
 	if reply == "" {

@@ -20,9 +20,11 @@ const (
 	editQueue   = "edits"
 	editsTime   = 12 * second // of the healthy part
 	editFaults  = 3
-	editedKeys  = 3   // at a time; each part has others, so that its last edits stay the last
-	deliveryLag = 100 // from the start of a lease until the worker has the job
-	editsDrain  = 20 * second
+	editedKeys  = 3           // at a time; each part has others, so that its last edits stay the last
+	deliveryLag = 100         // from the start of a lease until the worker has the job
+	editsDrain  = 20 * second // after the last back-off
+
+	longestBackoff = 330 * second // by default, with its jitter
 )
 
 var editDelays = []string{"", "", "DELAY 1", "DELAY 2 MAXDELAY 3"}
@@ -51,7 +53,7 @@ func (s *sim) probeReplace() {
 	r := rand.New(rand.NewPCG(s.o.Seed, 61))
 	e := &editProbe{side: newSide(s.o, r, 3+r.IntN(3)), counter: s, draws: r, limited: r.IntN(4) == 0, healthy: true}
 	defer e.reportTo(s)
-	e.profile.logs = 1
+	e.profile.logs = defaultLogs
 	e.byMajority = r.IntN(2) == 0
 	e.startNodes()
 	e.advance(firstRound)
@@ -163,8 +165,12 @@ func (e *editProbe) checkLatest() {
 		return !ed.confirmed || slices.ContainsFunc(e.edits, func(other *edit) bool { return other.key == ed.key && other.done && other.endedAt >= ed.sentAt })
 	}
 	isOpen := func(ed *edit) bool { return !isCovered(ed) }
+	began := e.now
 	for end := e.now + editsDrain; e.now < end && slices.ContainsFunc(e.edits, isOpen); e.advance(e.now + second) {
 		e.drawRunning().ask(nil, "KICK", editQueue, "COUNT", "100", "CLUSTER")
+		if slices.ContainsFunc(e.procs, (*proc).awaitsBackoff) {
+			end = min(e.now, began+longestBackoff) + editsDrain
+		}
 	}
 	for i, ed := range e.edits {
 		if e.counter.violates(latestCheck, nil, isOpen(ed)) {

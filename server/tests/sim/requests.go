@@ -60,11 +60,7 @@ func (c *conn) askOnce(then func(reply string), words ...string) *conn {
 func (p *proc) askNow(then func(reply string), words ...string) (reply string) {
 	cn := p.ask(then, words...)
 	cn.input = nil
-	args := make([][]byte, len(words))
-	for i, word := range words {
-		args[i] = []byte(word)
-	}
-	p.spawn(func() { cn.s.Execute(args) })
+	cn.execute(words)
 	if b := cn.s.Reply.B; resp.ReplySize(b) > 0 {
 		reply, _ = replyText(b)
 	}

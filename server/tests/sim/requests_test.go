@@ -81,7 +81,7 @@ func TestAckAtALeavingNodeWaitsForTheOnlyCopy(t *testing.T) {
 	s.wholeBrokers = true
 	s.profile.loss = 0
 	s.profile.misdelivered = 0
-	s.profile.logs = 1
+	s.profile.logs = defaultLogs
 	owner := s.addNode()
 	leaver := s.addNode()
 	s.gossip()
@@ -142,7 +142,7 @@ func TestPartlyDoneCommandReturnsItsCount(t *testing.T) {
 		s.faults.freeze(s.procs[2], minute)
 		s.advance(s.now + second)
 		cn := p.connect()
-		cn.send("AUTH worker secret", "NACK"+live+deleted, "QLEN mail", "NACK"+deleted)
+		cn.send("AUTH worker secret", "NACK"+live+deleted+" DELAY 0", "QLEN mail LOCAL", "NACK"+deleted)
 		require.True(t, s.waitUntil(clientTimeout, func() bool { return len(cn.replies) == 4 }))
 		require.Equal(t, []string{"1", "1"}, cn.replies[1:3], queues)
 		require.Contains(t, cn.replies[3], "-TRYAGAIN", queues)

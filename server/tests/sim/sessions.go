@@ -3,6 +3,7 @@ package sim
 import (
 	"log/slog"
 	"slices"
+	"strconv"
 	"strings"
 	"time"
 
@@ -35,6 +36,19 @@ func (s *sim) sessionConfig() *config.Set {
 		s.config = config.New(cfg)
 	}
 	return s.config
+}
+
+// applyProfile is called before the first node starts.
+func (s *sim) applyProfile() {
+	if !s.profile.disque {
+		return
+	}
+	loaded, err := config.Load([]string{"--profile", "disque", "--cluster-node-timeout", strconv.Itoa(nodeTimeout)})
+	if err != nil {
+		panic(err)
+	}
+	loaded.Get().User = s.sessionConfig().Get().User
+	s.config = loaded
 }
 
 // addUser adds a user to all nodes. The rules are those of ACL SETUSER, such as "+@all" and "~mail*".
@@ -218,6 +232,17 @@ func (c *conn) sendWords(words ...string) {
 	c.wake()
 }
 
+// execute runs a command at once, outside the rounds of the session.
+func (c *conn) execute(words []string) { c.p.spawn(func() { c.s.Execute(argsOf(words)) }) }
+
+func argsOf(words []string) [][]byte {
+	args := make([][]byte, len(words))
+	for i, word := range words {
+		args[i] = []byte(word)
+	}
+	return args
+}
+
 // hangUp closes the connection at the client.
 func (c *conn) hangUp() {
 	c.deaf = true
@@ -241,10 +266,7 @@ func (c *conn) run() {
 		s.ExecuteParked()
 	}
 	for len(c.input) > 0 && !s.Closing && !s.Halt() {
-		args := make([][]byte, len(c.input[0]))
-		for i, word := range c.input[0] {
-			args[i] = []byte(word)
-		}
+		args := argsOf(c.input[0])
 		c.input = c.input[1:]
 		s.Execute(args)
 	}

@@ -101,6 +101,7 @@ type sim struct {
 
 	byMajority   bool // cluster-require-majority is on
 	wholeBrokers bool // the brokers get all callbacks of the nodes, and clients does not follow the jobs
+	logsRest     bool // the logs do no periodic work, such as their sync
 
 	verify  bool // check the invariants of the nodes
 	checks  int
@@ -193,6 +194,9 @@ func (s *sim) run() {
 		return
 	case exportCheck, lengthCheck, needlessCheck:
 		s.checkAnswers()
+		return
+	case singleCopyCheck:
+		s.probeSingleCopy()
 		return
 	case movesCheck, idleCheck:
 		s.probeCalm()
@@ -305,6 +309,7 @@ func (s *sim) in(ms unit.Millis, do func()) { s.events.add(s.now+max(0, ms), do)
 
 // startNodes starts the cluster.
 func (s *sim) startNodes() {
+	s.applyProfile()
 	for range s.o.Nodes {
 		s.addNode()
 	}

@@ -61,7 +61,7 @@ func (k strike) run(t *testing.T, operation func(*trial)) int {
 	o := Options{Seed: k.seed, Job: *simJob, History: os.Stdout}
 	r := &trial{side: newSide(o, rand.New(rand.NewPCG(k.seed, 1)), k.size), strike: k, t: t}
 	defer r.endCoroutines()
-	r.profile.logs = 1
+	r.profile.logs = defaultLogs
 	r.profile.diskLag = 2
 	r.byMajority = k.majority
 	r.recoverPanics(func() {

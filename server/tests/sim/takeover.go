@@ -96,8 +96,9 @@ func (f *failover) fill(copies int) {
 	f.s.advance(f.s.now + newsTime)
 }
 
+// fetch takes jobs from the queue of one node.
 func (f *failover) fetch(p *proc, count int) []jobid.ID {
-	return idsIn(p.askAndWait(fmt.Sprintf("GETJOB NOHANG COUNT %d FROM %s", count, ownerlessQueue))[0])
+	return idsIn(p.askAndWait(fmt.Sprintf("GETJOB NOHANG LOCAL COUNT %d FROM %s", count, ownerlessQueue))[0])
 }
 
 // checkFirst checks that the consumer has got a waiting job: the first one, if the same nodes hold all.

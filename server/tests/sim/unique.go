@@ -37,11 +37,11 @@ func (c *clients) noteKey(j *job, spec *model.Spec) {
 	c.byKey[j.key] = append(c.byKey[j.key], j)
 }
 
-// forgetGone is called before an ADDJOB with a key is sent. It notes which jobs with that key no node has any more.
+// forgetGone is called before an ADDJOB with a key is sent. It notes which jobs with that key have expired, or are at no node any more.
 func (c *clients) forgetGone(queue, key string) {
 	key = queue + " " + key
 	c.byKey[key] = slices.DeleteFunc(c.byKey[key], func(o *job) bool {
-		if o.answered && !c.lives(o) && !slices.ContainsFunc(o.holders, func(h holder) bool { return !h.p.alive }) {
+		if o.answered && !c.livesUnexpired(o) && !slices.ContainsFunc(o.holders, func(h holder) bool { return !h.p.alive }) {
 			o.goneAt = c.s.now
 		}
 		return o.goneAt != 0 || o.key == ""
@@ -141,6 +141,9 @@ func (c *clients) checkOnlyOne(j *job) {
 	j.keyWait = c.s.now - j.added
 	for _, o := range c.byKey[j.key] {
 		if o == j || o.key == "" || !o.answered || o.over() || j.over() || !c.lives(o) || isLostInTransit(o) {
+			continue
+		}
+		if c.s.mayDieOfExpiry(o, c.s.now) { // a key ends with the TTL
 			continue
 		}
 		if c.s.violates("unique", j, true, c.mayMissKey(j, o)) {
