@@ -16,8 +16,8 @@ func TestASavedExpiryCoversOnlyTheSavedJobs(t *testing.T) {
 	require.NoError(t, err)
 	for _, list := range []string{"begun", "new", "used"} {
 		from.Do("RPUSH", list, "b", "c")
-		from.Job(list, "later", "DELAY", "3600")
 		from.Do("EXPIRE", list, "3600")
+		from.Job(list, "later", "DELAY", "3600")
 	}
 	from.Do("ZADD", "set", "1", "a", "2", "b")
 	from.Do("EXPIRE", "set", "3600")
