@@ -11,23 +11,14 @@ const (
 	minFitted       = 1 << 20 // smaller segments would hold too few large records
 )
 
-// sizedFS is an FS that knows how many bytes are left on the disk of a directory.
-type sizedFS interface {
-	Free(dir string) (int64, error)
-}
-
 // FitSegmentSize returns the size of segments for an AOF in dir, which need not exist yet. It is limit, or less on a small disk.
 // It is not below the size of a segment that exists, because the space that a full AOF keeps would not suffice to reclaim that one.
 func FitSegmentSize(fs FS, dir string, limit int64) int64 {
-	sized, ok := fs.(sizedFS)
-	if !ok {
-		return limit
-	}
-	free, err := sized.Free(dir)
+	free, err := fs.Free(dir)
 	if isNotExist(err) {
-		free, err = sized.Free(filepath.Dir(dir))
+		free, err = fs.Free(filepath.Dir(dir))
 	}
-	if err != nil {
+	if err != nil { // this system cannot tell
 		return limit
 	}
 	var used, largest int64

@@ -31,6 +31,8 @@ type FS interface {
 	Remove(path string) error
 	// SyncDir makes the entries of a directory durable: files that were made, moved, linked or removed in it.
 	SyncDir(dir string) error
+	// Free returns how many bytes are left on the disk of a directory.
+	Free(dir string) (int64, error)
 	// Lock locks a file, and makes it if it does not exist. It fails with ErrLocked if another process has
 	// the lock. Close releases the lock, and so does the end of the process.
 	Lock(path string) (io.Closer, error)

@@ -20,9 +20,10 @@ func TestPortZeroOpensNoPort(t *testing.T) {
 		"unix socket alone":         {nil, "0", "0"},
 		"no certificate, no TLS":    {[]string{"--tls-port", "0"}, "0", "0"},
 		"TLS":                       {[]string{"--tls-port", "any", "--tls-cert-file", cert, "--tls-key-file", key}, "+", "+"},
-		"TLS, 0 with a certificate": {[]string{"--tls-port", "0", "--tls-cert-file", cert, "--tls-key-file", key}, "+", "+"},
+		"TLS, 0 with a certificate": {[]string{"--tls-port", "0", "--tls-cert-file", cert, "--tls-key-file", key}, "0", "0"},
 		"HTTP port only":            {[]string{"--http-port", "any"}, "0", "0"},
-		"cluster-port 0":            {[]string{"--cluster-port", "0"}, "0", "+"},
+		"HTTP port 0":               {[]string{"--http-port", "0"}, "0", "0"},
+		"cluster-port 0":            {[]string{"--port", "any", "--cluster-port", "0"}, "+", "0"},
 		"cluster-port any":          {[]string{"--cluster-port", "any"}, "0", "+"},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -41,7 +42,7 @@ func TestPortZeroOpensNoPort(t *testing.T) {
 					require.Equal(t, want, got, key)
 				}
 			}
-			require.Equal(t, "0", fields(t, c.Do("CONFIG", "GET", "port"))["port"])
+			require.Equal(t, name == "HTTP port only", srv.Broker.HTTPPort != 0)
 			if row.bus == "0" {
 				require.Contains(t, c.Do("CLUSTER", "MEET", "127.0.0.1", "7711"), "this node has no port for the cluster bus: set cluster-port")
 			}
@@ -71,6 +72,7 @@ func TestInvalidPortsAreRefused(t *testing.T) {
 		"tls-port needs tls-cert-file and tls-key-file":                                                                   {"--tls-port", "any"},
 		"no port 75000 for the cluster bus":                                                                               {"--tls-port", "65000", "--tls-cert-file", cert, "--tls-key-file", key},
 		"nodes that it knows or shall join":                                                                               {"--unixsocket", "s", "--join", "127.0.0.1"},
+		"cluster-port 0 turns the cluster bus off":                                                                        {"--port", "any", "--cluster-port", "0", "--join", "127.0.0.1"},
 		"sentinel-port sends clients to port or tls-port":                                                                 {"--unixsocket", "s", "--sentinel-port", "any"},
 	} {
 		_, err := newBroker(t, nil, append([]string{"--bind", "127.0.0.1", "--port", "0", "--dir", t.TempDir()}, directives...)...)

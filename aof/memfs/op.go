@@ -1,6 +1,7 @@
 package memfs
 
 import (
+	"errors"
 	"fmt"
 	"syscall"
 )
@@ -128,6 +129,16 @@ func (f *FS) Used() int64 {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	return f.used()
+}
+
+// Free returns how many bytes are left on the disk. Without a capacity, the error is errors.ErrUnsupported.
+func (f *FS) Free(string) (int64, error) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	if f.capacity == 0 {
+		return 0, errors.ErrUnsupported
+	}
+	return max(0, f.capacity-f.used()), nil
 }
 
 // used returns the bytes that all files occupy, in whole sectors. The caller holds the mutex.

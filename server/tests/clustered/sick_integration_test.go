@@ -20,7 +20,7 @@ func TestHungDisk(t *testing.T) {
 	for _, c := range []struct {
 		policy string
 		hangs  memfs.Kind
-	}{{"always", memfs.Sync}, {"everysec", memfs.Sync}, {"everysec", memfs.Write}, {"no", memfs.Write}} {
+	}{{"always", memfs.Sync}, {"auto", memfs.Sync}, {"everysec", memfs.Sync}, {"everysec", memfs.Write}, {"no", memfs.Write}} {
 		servertest.RunVirtual(t, c.policy+" "+c.hangs.String(), func(t *testing.T) {
 			directives := []string{"--http-port", "any", "--cluster-node-timeout", "3000", "--appendonly", "yes", "--appendfsync", c.policy, "--aof-segment-size", "1mb"}
 			disk := memfs.New()
