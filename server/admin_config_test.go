@@ -53,7 +53,7 @@ func startWith(t *testing.T, args ...string) *runningBroker {
 
 func TestConfigGetPatterns(t *testing.T) {
 	t.Parallel()
-	srv := servertest.Start(t, "--appendonly", "no")
+	srv := servertest.Start(t)
 	c := srv.Dial(t)
 	maxClients := "10000"
 	if lowered := regexp.MustCompile(`maxclients is lowered.* maxclients=(\d+) was=10000\n`).FindStringSubmatch(srv.Log.String()); lowered != nil {
@@ -61,7 +61,7 @@ func TestConfigGetPatterns(t *testing.T) {
 	}
 	all := fields(t, c.Do("CONFIG", "GET", "*"))
 	for name, want := range map[string]string{
-		"maxmemory": strconv.FormatInt(config.DefaultMaxMemory().Bytes, 10), "maxmemory-policy": "acks", "hz": "10", "timeout": "0", "maxclients": maxClients, "appendonly": "no",
+		"maxmemory": strconv.FormatInt(config.DefaultMaxMemory().Bytes, 10), "maxmemory-policy": "acks", "hz": "10", "timeout": "0", "maxclients": maxClients, "appendonly": "yes",
 		"slowlog-log-slower-than": "10000", "slowlog-max-len": "128", "cluster-node-timeout": "15000", "loglevel": "notice", "requirepass": "",
 	} {
 		require.Equal(t, want, all[name], name)
@@ -179,7 +179,7 @@ func TestConfigSetMaxMemory(t *testing.T) {
 	id := c.Job("q", "x")
 	require.Equal(t, ok, c.Do("CONFIG", "SET", "maxmemory", "1"))
 	for _, words := range [][]string{{"ADDJOB", "q", "x", "0"}, {"LPUSH", "list", "x"}} {
-		require.Equal(t, "-OOM command not allowed when used memory > 'maxmemory'.\r\n", c.Do(words...))
+		require.Regexp(t, "^-OOM no room in the queue .* out of memory", c.Do(words...))
 	}
 	require.Equal(t, "2", c.Info("memory", "memory_level"))
 	for _, giveBack := range []string{"NACK", "ENQUEUE"} {
@@ -191,7 +191,7 @@ func TestConfigSetMaxMemory(t *testing.T) {
 	c.Job("q", "without a limit")
 	require.Equal(t, ok, c.Do("CONFIG", "SET", "maxmemory", "2mb"))
 	require.Equal(t, bulks("maxmemory", "2097152"), c.Do("CONFIG", "GET", "maxmemory"))
-	require.Regexp(t, `^-NOREPL .*I'm out of memory \(copies wanted 1, possible 0\)\r\n$`, fill(t, c), "new jobs may use three quarters of the memory; the rest is for finishing jobs")
+	require.Regexp(t, `^-OOM .*kept for smaller queues`, fill(t, c))
 }
 
 // fill adds jobs until one is refused, and returns the error.

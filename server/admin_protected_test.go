@@ -45,7 +45,8 @@ func TestProtectedMode(t *testing.T) {
 			t.Parallel()
 			set, err := config.Load(append([]string{"--bind", "127.0.0.1", "--port", "any", "--dir", t.TempDir()}, row.directives...))
 			require.NoError(t, err)
-			s, err := New(Options{Config: set, Log: slog.New(slog.NewTextHandler(io.Discard, nil))})
+			ready := make(chan struct{})
+			s, err := New(Options{Config: set, Log: slog.New(slog.NewTextHandler(io.Discard, nil)), Ready: func() { close(ready) }})
 			require.NoError(t, err)
 			ctx, cancel := context.WithCancel(context.Background())
 			done := make(chan error, 1)
@@ -54,6 +55,7 @@ func TestProtectedMode(t *testing.T) {
 				cancel()
 				require.NoError(t, <-done)
 			})
+			<-ready
 			ours, theirs := net.Pipe()
 			t.Cleanup(func() { _ = theirs.Close() })
 			commands := s.commands

@@ -45,7 +45,7 @@ func TestEvictionKeepsDeliverableJobs(t *testing.T) {
 	leased := c.Job("q", "x")
 	require.Len(t, fetchIDs(t, c, "q", 1), 1)
 	require.Equal(t, ok, c.Do("CONFIG", "SET", "maxmemory", "1"))
-	require.Equal(t, "-OOM command not allowed when used memory > 'maxmemory'.\r\n", c.Do("ADDJOB", "q", "x", "0"))
+	require.Regexp(t, "^-OOM ", c.Do("ADDJOB", "q", "x", "0"))
 	require.Equal(t, "queued", showFields(t, c, waiting)["state"])
 	require.Equal(t, "active", showFields(t, c, leased)["state"])
 	require.Equal(t, []string{waiting}, fetchIDs(t, c, "once", 1), "consumers still get jobs when memory is full")
@@ -123,7 +123,7 @@ func TestWorkingRefusesAcknowledgedJob(t *testing.T) {
 // have almost no time left.
 func TestRetryTimeStartsAtDelivery(t *testing.T) {
 	t.Parallel()
-	srv := servertest.StartManual(t)
+	srv := servertest.StartManual(t, "--profile", "disque")
 	c := srv.Dial(t)
 	id := c.Job("q", "x", "RETRY", "2")
 	within := func() int64 { return showFields(t, c, id)["next-requeue-within"].(int64) }

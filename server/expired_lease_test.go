@@ -29,7 +29,7 @@ func TestCommandsAfterLeaseExpiryChangeNothing(t *testing.T) {
 			other := s.Dial(t)
 			id := first.Job(name, "work", "RETRY", "2", "MAXTRIES", "3")
 			require.Contains(t, first.Do("GETJOB", "FROM", name), id)
-			s.Advance(3 * time.Second)
+			s.Advance(5 * time.Second) // the lease and the back-off
 			require.Contains(t, second.Do("GETJOB", "NOHANG", "FROM", name), id)
 			require.Equal(t, ":0\r\n", late(first, id))
 			require.Equal(t, "*-1\r\n", other.Do("GETJOB", "NOHANG", "FROM", name))
@@ -51,9 +51,9 @@ func TestNackOnSharedConnections(t *testing.T) {
 	id := a.Job("q", "work", "RETRY", "60")
 	for range 20 {
 		require.Contains(t, a.Do("GETJOB", "FROM", "q"), id)
-		require.Equal(t, ":1\r\n", b.Do("NACK", id))
+		require.Equal(t, ":1\r\n", b.Do("NACK", id, "DELAY", "0"))
 		require.Contains(t, b.Do("GETJOB", "FROM", "q"), id)
-		require.Equal(t, ":1\r\n", a.Do("NACK", id))
+		require.Equal(t, ":1\r\n", a.Do("NACK", id, "DELAY", "0"))
 	}
 }
 
@@ -79,10 +79,10 @@ func TestNackAfterLeaseExpiryOverHTTP(t *testing.T) {
 	second := worker()
 	id := c.Job("q", "work", "RETRY", "2", "MAXTRIES", "3")
 	require.Contains(t, first("/v1/queues/q/jobs:get"), id)
-	s.Advance(3 * time.Second)
+	s.Advance(5 * time.Second) // the lease and the back-off
 	require.Contains(t, second("/v1/queues/q/jobs:get"), id)
 	first("/v1/jobs/" + id + ":nack")
 	require.Equal(t, "*-1\r\n", c.Do("GETJOB", "NOHANG", "FROM", "q"))
-	second("/v1/jobs/" + id + ":nack")
+	second("/v1/jobs/" + id + ":nack?delay=0")
 	require.Contains(t, c.Do("GETJOB", "NOHANG", "FROM", "q"), id)
 }

@@ -64,7 +64,7 @@ func TestInvalidJobOptions(t *testing.T) {
 	require.Equal(t, ":0\r\n", c.Do("QPURGE", "none"))
 }
 
-// Options may have any case and order. Default values need no additional memory.
+// Options may have any case and order. They need no additional memory, because each job has paid for them.
 func TestJobOptionsAndMemory(t *testing.T) {
 	t.Parallel()
 	c := servertest.Start(t).Dial(t)
@@ -73,7 +73,7 @@ func TestJobOptionsAndMemory(t *testing.T) {
 	require.Regexp(t, `^\+D-`, c.Do("ADDJOB", "q", "b", "0"))
 	job := usedMemory(c) - plain
 	require.Regexp(t, `^\+D-`, c.Do("ADDJOB", "q", "b", "0", "backoff", "1", "1", "ASYNC", "PRIORITY", "4294967295", "MAXTRIES", "65535"))
-	require.Equal(t, job+40, usedMemory(c)-plain-job, "other values need 40 bytes more")
+	require.Equal(t, job, usedMemory(c)-plain-job)
 }
 
 func usedMemory(c *servertest.Client) (n int) {
@@ -101,7 +101,7 @@ func TestTokens(t *testing.T) {
 	}
 	first := take("GETJOB", "WITHTOKEN")
 	require.Equal(t, ":1\r\n", other.Do("WORKING", first))
-	srv.Advance(2 * time.Second)
+	srv.Advance(3 * time.Second) // the lease and the back-off
 	second := take("GETJOB", "WITHCOUNTERS", "WITHTOKEN")
 	require.NotEqual(t, first, second)
 	for _, words := range [][]string{{"WORKING", first}, {"NACK", first}, {"BURY", first}, {"ACKJOB", first}} {

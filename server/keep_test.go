@@ -59,7 +59,7 @@ func TestKeptJobSaysHowItEnded(t *testing.T) {
 
 func TestExpiredJobIsKeptForItsTime(t *testing.T) {
 	t.Parallel()
-	srv := servertest.StartManual(t)
+	srv := servertest.StartManual(t, "--default-onexpire", "drop")
 	c := srv.Dial(t)
 	brief := c.Job("q", "b", "KEEP", "1")
 	dead := c.Job("q", "b", "TTL", "2", "KEEP", "600")
@@ -146,7 +146,7 @@ func TestFinishedJobsAreDroppedFirst(t *testing.T) {
 	require.InDelta(t, 135, kept, 25)
 	require.Equal(t, strconv.Itoa(kept), c.Info("memory", "finished_jobs"))
 	require.Equal(t, strconv.Itoa(len(ids)-kept), c.Info("memory", "evicted_finished_jobs"))
-	for strings.HasPrefix(c.Do("ADDJOB", "live", body, "0"), "+") {
+	for i := 0; strings.HasPrefix(c.Do("ADDJOB", "live"+strconv.Itoa(i), body[:2000], "0"), "+"); i++ { // no queue exceeds its share
 	}
 	require.Equal(t, "0", c.Info("memory", "used_memory_finished"), "no job is refused while finished ones are kept")
 }

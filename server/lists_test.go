@@ -202,17 +202,18 @@ func TestPushToAFullNode(t *testing.T) {
 	srv := servertest.Start(t, "--maxmemory", "1mb")
 	c := srv.Dial(t)
 	open := srv.Dial(t)
-	const oom = "OOM command not allowed when used memory > 'maxmemory'.\r\n"
+	const oom = "OOM no room in the queue "
 	tooMany := append([]string{"RPUSH", "q"}, slices.Repeat([]string{"x"}, 20_000)...)
-	require.Equal(t, "-"+oom, c.Do(tooMany...))
+	require.Contains(t, c.Do(tooMany...), "-"+oom)
 	require.Equal(t, ":0\r\n", c.Do("LLEN", "q"))
 
 	open.Do("MULTI")
 	open.Do("DEL", "none")
 	open.Do("RPUSH", "other", "x")
-	require.Equal(t, ":1\r\n", c.Do("RPUSH", "q", strings.Repeat("x", 800_000)))
-	require.Equal(t, "-"+oom, c.Do("RPUSH", "q", "x"))
-	require.Equal(t, "-EXECABORT Transaction discarded because of: "+oom, open.Do("EXEC"))
+	require.Equal(t, ":1\r\n", c.Do("RPUSH", "q", strings.Repeat("x", 400_000)))
+	c.ConfigSet("maxmemory", "512kb")
+	require.Contains(t, c.Do("RPUSH", "q", "x"), "-"+oom)
+	require.Contains(t, open.Do("EXEC"), "-EXECABORT Transaction discarded because of: "+oom)
 	open.Do("MULTI")
 	require.Equal(t, queued, open.Do("RPUSH", "other", "x"), "a removal may follow")
 	require.Contains(t, open.Do("EXEC"), "-EXECABORT")

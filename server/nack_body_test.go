@@ -30,7 +30,7 @@ func TestNackBody(t *testing.T) {
 		require.Contains(t, c.Do("SHOW", id), "first")
 	}
 	for _, body := range []string{"", "FREE", id, strings.Repeat("x", 1<<20)} {
-		require.Equal(t, ":1\r\n", c.Do("NACK", id, "BODY", body, "TTL", "95000"))
+		require.Equal(t, ":1\r\n", c.Do("NACK", id, "BODY", body, "TTL", "95000", "DELAY", "0"))
 		require.Equal(t, []any{[]any{"q", id, body}}, servertest.Decode(t, c.Do("GETJOB", "FROM", "q")))
 	}
 	require.Regexp(t, "^-MAXLEN", c.Do("ADDJOB", "q", "x", "0"))

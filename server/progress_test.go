@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -42,7 +43,7 @@ func TestProgressLastsAsLongAsItsDelivery(t *testing.T) {
 	require.Equal(t, "50%", progress())
 	require.Nil(t, c.Fields("SHOW", id, "FULL")["reason"])
 
-	srv.Advance(61 * time.Second)
+	srv.Advance(62 * time.Second) // the lease and the back-off
 	require.Equal(t, "queued", showFields(t, c, id)["state"])
 	require.Nil(t, progress())
 	second := deliveryFrom(t, c, "q")
@@ -62,7 +63,12 @@ func TestProgressMovesNoOtherField(t *testing.T) {
 			delivery := deliveryFrom(t, c, "q")
 			before := c.Pipeline("SHOW " + id + show)[0].([]any)
 			c.Expect(retry, "WORKING "+delivery+" PROGRESS 42%")
-			require.Equal(t, append(before, "progress", "42%"), c.Pipeline("SHOW " + id + show)[0])
+			after := c.Pipeline("SHOW " + id + show)[0].([]any)
+			at := len(before) // among the fields that only some jobs have
+			if i := slices.Index(before, any("on-expire")); i >= 0 {
+				at = i
+			}
+			require.Equal(t, slices.Insert(before, at, "progress", "42%"), after)
 		}
 	}
 }

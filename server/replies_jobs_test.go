@@ -64,7 +64,7 @@ func TestGetJobReply(t *testing.T) {
 		a := c.Job("q", "a")
 		b := c.Job("q", "\x00\r\n")
 		require.Equal(t, "*1\r\n"+bulks("q", a, "a"), c.Do("GETJOB", "FROM", "q"))
-		require.Equal(t, ":1\r\n", c.Do("NACK", a))
+		require.Equal(t, ":1\r\n", c.Do("NACK", a, "DELAY", "0"))
 		counters := func(nacks, more int) string {
 			return fmt.Sprintf("$5\r\nnacks\r\n:%d\r\n$21\r\nadditional-deliveries\r\n:%d\r\n", nacks, more)
 		}

@@ -95,7 +95,7 @@ func TestPushInMultiAboveMaxMemory(t *testing.T) {
 	t.Parallel()
 	c := servertest.Start(t).Dial(t)
 	doLines(c, "ZADD set 1 a; CONFIG SET maxmemory 1")
-	servertest.Replied(t, "-OOM command not allowed...", doLines(c, "MULTI; DEL to; LPUSH to a"))
+	servertest.Replied(t, "-OOM ...", doLines(c, "MULTI; DEL to; LPUSH to a"))
 	servertest.Replied(t, "-EXECABORT...", doLines(c, "ZREM set a; EXEC"))
 	require.Equal(t, "*2\r\n:1\r\n:1\r\n", doLines(c, "MULTI; ZREM set a; LPUSH to a; EXEC"))
 }

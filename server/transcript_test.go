@@ -42,6 +42,12 @@ var intended = []servertest.Difference{
 		Reason: `Disqo has more commands than Disque, for example MULTI, ACL and BACKUP`,
 	},
 	{
+		Section: 6, Line: 483, Request: `*4\r\n$6\r\nADDJOB\r\n$2\r\ns1\r\n$1\r\nx\r\n$1\r\n0\r\n`,
+		Reply: `-OOM no room in the queue "s1": this node is out of memory, with <INT> of 1 bytes in use; see the largest queues in disqo top, or raise maxmemory. ` +
+			`The largest use of this node's memory is the queues themselves: use fewer queues and groups, and unpause the empty ones\r\n`,
+		Reason: `the error names the queue, and says how to make room`,
+	},
+	{
 		Section: 6, Request: `*4\r\n$7\r\nCLUSTER\r\n$4\r\nMEET\r\n$9\r\nlocalhost\r\n$4\r\n7711\r\n`,
 		Reply:  `+OK\r\n`,
 		Reason: `CLUSTER MEET also accepts host names`,
@@ -87,8 +93,8 @@ var intended = []servertest.Difference{
 func TestTranscript(t *testing.T) {
 	t.Parallel()
 	require.LessOrEqual(t, len(intended), 25, "the differences should stay few")
-	srv := servertest.StartManual(t, "--cluster-name", "transcript") // its CLUSTER MEET must not join a broker on port 7711
-	control := srv.Dial(t)                                           // reads the state of the node; not part of the transcript
+	srv := servertest.StartManual(t, "--profile", "disque", "--appendonly", "no", "--cluster-name", "transcript") // its CLUSTER MEET must not join a broker on port 7711
+	control := srv.Dial(t)                                                                                        // reads the state of the node; not part of the transcript
 	r := servertest.Replay{
 		Nodes:    map[string]servertest.NodeName{"0": {ID: bulkOf(control.Do("CLUSTER", "MYID")), Port: srv.Addr[strings.LastIndexByte(srv.Addr, ':')+1:]}},
 		Intended: intended,

@@ -29,7 +29,7 @@ func TestOldAOFFollowsThePresentConfiguration(t *testing.T) {
 		o.Log = slog.New(slog.NewTextHandler(log, nil))
 		began := time.Now()
 		o.Clock.Now = func() unit.Millis { return unit.Millis(later + time.Since(began).Milliseconds()) }
-	}, append(options, "--queue", "m*", "ONEXPIRE", "dead")...).Dial(t)
+	}, append(options, "--default-onexpire", "drop", "--queue", "m*", "ONEXPIRE", "dead")...).Dial(t)
 	servertest.Until(t, "the job is dead", time.Minute, func() bool { return strings.Contains(c.Do("SHOW", id), "\r\ndead\r\n") })
 	require.Regexp(t, `WARN.*jobs have expired.*disqo import.* jobs=1\n`, log.String())
 	require.Regexp(t, `WARN.*lists have expired.*disqo import.* jobs=2\n`, log.String())

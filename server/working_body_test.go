@@ -30,7 +30,7 @@ func TestWorkingBody(t *testing.T) {
 
 	srv.StopAndStart(t)
 	c = srv.Dial(t)
-	srv.Advance(61 * time.Second)
+	srv.Advance(62 * time.Second) // the lease and the back-off
 	second := deliveryFrom(t, c, "q")
 	c.Expect("0", "WORKING "+first+" BODY stale")
 	require.Equal(t, "saved", c.Fields("SHOW", id)["body"])
@@ -54,7 +54,7 @@ func TestLateWorkingBody(t *testing.T) {
 	}
 
 	lapsed := deliveryFrom(t, c, "q")
-	srv.Advance(61 * time.Second)
+	srv.Advance(62 * time.Second) // the lease and the back-off
 	c.Expect("1 60 0", "QLEN q", "WORKING "+lapsed+" BODY slow", "QLEN q")
 	require.Equal(t, "slow", c.Fields("SHOW", id)["body"])
 }
@@ -76,7 +76,7 @@ func TestRefusedWorkingBodyChangesNothing(t *testing.T) {
 	} {
 		require.Regexp(t, "^-ERR .*"+want, c.Do(append([]string{"WORKING"}, words...)...))
 	}
-	srv.Advance(21 * time.Second)
+	srv.Advance(22 * time.Second) // the rest of the lease, and the back-off
 	require.Equal(t, "first", c.GetOne("q").Body)
 
 	once := c.Job("once", "first", "RETRY", "0")

@@ -32,7 +32,6 @@ var programs = []program{
 	{"Go: one empty handler, against BLMOVE and LREM", againstRedis, 10_000, 1600, goWorksOrMoves(1)},
 	{"Node.js: 32 empty handlers, against BLMOVE and LREM", againstRedis, 100_000, 30_000, script("node", "node_jobs.js", "work")},
 	{"Python: ten empty handlers, against BLMOVE and LREM", againstRedis, 20_000, 10_000, script(python, "python_tasks.py", "work")},
-	{"Python: the same with `reuse_threads`", againstRedis, 20_000, 10_000, script(python, "python_tasks.py", "reuse")},
 	{"Go: 32 empty handlers, against asynq", againstRedis, 50_000, 3000, goWorks(32)},
 	{"Active Job against Sidekiq: a worker with ten threads", againstRedis, 10_000, 5000, script("ruby", "active_job.rb", "work")},
 	{"Celery against its Redis transport: a worker with four processes", againstRedis, 3000, 1000, script(python, "celery_tasks.py", "work")},

@@ -60,7 +60,7 @@ func BusPort(cfg *config.Config, clientPort, knownPeers int) (int, error) {
 	case cfg.ClusterPort > 0:
 		return cfg.ClusterPort, nil
 	case cfg.ClusterPort == 0 && hasPeers:
-		return 0, errors.New("cluster-port any turns the cluster bus off, but this node knows or shall join other nodes: remove that directive, or name a port")
+		return 0, errors.New("cluster-port 0 turns the cluster bus off, but this node knows or shall join other nodes: remove that directive, or name a port")
 	case cfg.ClusterPort == 0:
 		return cluster.NoBus, nil
 	case clientPort == 0 && hasPeers:

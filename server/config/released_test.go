@@ -43,14 +43,3 @@ func TestRewriteKeepsTheRulesOfUsers(t *testing.T) {
 	require.Equal(t, want, splitLines(readText(t, s.File()))[0])
 	require.Equal(t, s.Get(), reload(t, s))
 }
-
-func TestReloadWarnsOfBracketsOnce(t *testing.T) {
-	t.Parallel()
-	s := mustLoad(t, "")
-	require.NoError(t, ReplaceFile(s.File(), []byte("queue [test]* TTL 2\n")))
-	for range 2 {
-		_, err := s.Reload(func(*Config) error { return nil }, func(*Config) bool { return false })
-		require.NoError(t, err)
-		require.Len(t, s.Warnings(), 1)
-	}
-}

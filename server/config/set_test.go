@@ -58,7 +58,7 @@ func TestMatchPatterns(t *testing.T) {
 	require.Equal(t, []Pair{{"maxmemory", strconv.FormatInt(DefaultMaxMemory().Bytes, 10)}, {"maxmemory-samples", "5"}, {"maxmemory-policy", "acks"}, {"maxmemory-clients", "auto"}}, s.Match("maxmemory*"))
 	require.Equal(t, []Pair{{"hz", "10"}}, s.Match("?z"))
 	require.Equal(t, []Pair{{"save", ""}}, s.Match("save"))
-	require.Equal(t, []Pair{{"appendonly", "no"}}, s.Match("APPENDONLY"))
+	require.Equal(t, []Pair{{"appendonly", "yes"}}, s.Match("APPENDONLY"))
 	for _, pattern := range []string{"", "nosuch", "appendfilename", "cluster-config-file", "include", `\`, `*\`, "\xff*", strings.Repeat("*", 1000)} {
 		require.Empty(t, s.Match(pattern), "%q", pattern)
 	}

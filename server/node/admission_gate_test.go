@@ -99,24 +99,30 @@ func TestFollowUpsUseABoundedReserve(t *testing.T) {
 	for _, size := range []int{1, 3, 5} {
 		c := newCluster(t, size)
 		for _, n := range c.Nodes {
+			n.Shards.SetMaxMemory(0) // a queue gets this large only without a limit
 			alone := job("backlog", jobSize)
 			alone.Repl = 1
-			fill(n, alone)
+			for percentUsed(n) <= 75 {
+				mustAdd(n, alone)
+			}
+			n.Shards.SetMaxMemory(maxMemory)
 		}
+		c.Run(2 * time.Second)
 		n := c.Nodes[0]
-		require.Equal(t, admission.State{Cause: admission.Memory, Used: n.Shards.Used(), Limit: maxMemory / 4 * 3}, n.Admission.State())
+		require.Equal(t, admission.State{Cause: admission.Memory, Used: n.Shards.Used(), Limit: n.Admission.LimitFor(maxMemory)}, n.Admission.State())
 
 		ofProducer := followUp("q", 10)
 		before := n.Admission.Refusals(admission.Memory)
 		ofProducer.ByConsumer = false
 		_, err := add(n, ofProducer)
-		require.IsType(t, &replication.Shortage{}, err)
+		require.ErrorAs(t, err, new(*replication.Shortage))
 		require.Equal(t, before+1, n.Admission.Refusals(admission.Memory))
 
 		unique := followUp("q", 10)
 		unique.Unique = []byte("key")
 		require.LessOrEqual(t, min(3, size), holders(c, mustAdd(n, unique)))
-		fill(n, followUp("q", jobSize))
+		for i := 0; fill(n, followUp(fmt.Sprint("next", i), jobSize)) > 0; i++ { // each queue has a part of the reserve
+		}
 		require.InDelta(t, 90, percentUsed(n), 2)
 	}
 }

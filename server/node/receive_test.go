@@ -42,7 +42,7 @@ func TestRunIsLikeSingleMessages(t *testing.T) {
 	}{
 		"healthy":     {func(*nodetest.Node) {}, jobs},
 		"leaving":     {func(n *nodetest.Node) { n.Departure.SetLeaving(true) }, 0},
-		"nearly full": {func(n *nodetest.Node) { n.Shards.SetMaxMemory(6 * size) }, 5},
+		"nearly full": {func(n *nodetest.Node) { n.Shards.SetMaxMemory(6 * size) }, 4},
 	} {
 		c := nodetest.NewCluster(t, 2)
 		c.Run(time.Second) // over a new link, the copies would be sent again

@@ -1,10 +1,10 @@
 """Measures the Python package, or redis-py with BLMOVE and LREM, and prints the jobs per second.
 
     python3 python_tasks.py tasks|jobs HOST:PORT add|work COUNT
-    python3 python_tasks.py disqo|redis HOST:PORT work|reuse COUNT
+    python3 python_tasks.py disqo|redis HOST:PORT work COUNT
 
 tasks and jobs compare an empty task with a plain job. disqo and redis compare Worker with a Redis list, with bodies of
-512 bytes. Each worker has ten handlers, and otherwise the defaults. The mode reuse gives Worker reuse_threads.
+512 bytes. Each worker has ten handlers, and otherwise the defaults.
 """
 
 import argparse
@@ -94,13 +94,13 @@ def batches(count: int) -> Iterator[List[str]]:
         yield [BODY] * min(BATCH, count - start)
 
 
-def work_on_disqo(address: str, count: int, reuse: bool) -> float:
+def work_on_disqo(address: str, count: int) -> float:
     """Let a Worker run a backlog, and return how many jobs per second."""
     client = disqo.Client(address)
     for bodies in batches(count):
         client.add_many(QUEUE, bodies)
     clock = Clock(count, lambda: worker.stop())
-    worker = disqo.Worker(client, [QUEUE], lambda job: clock.note(), handlers=HANDLERS, reuse_threads=reuse)
+    worker = disqo.Worker(client, [QUEUE], lambda job: clock.note(), handlers=HANDLERS)
     worker.run()
     return clock.rate()
 
@@ -130,7 +130,7 @@ def work_on_redis(address: str, count: int) -> float:
 
 
 def main() -> None:
-    modes = {"tasks": ["add", "work"], "jobs": ["add", "work"], "disqo": ["work", "reuse"], "redis": ["work", "reuse"]}
+    modes = {"tasks": ["add", "work"], "jobs": ["add", "work"], "disqo": ["work"], "redis": ["work"]}
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("kind", choices=modes)
     parser.add_argument("address")
@@ -144,7 +144,7 @@ def main() -> None:
     signal.signal(signal.SIGALRM, lambda *_: sys.exit(f"not finished within {TIME_LIMIT} s"))
     signal.alarm(TIME_LIMIT)
     if args.kind == "disqo":
-        rate = work_on_disqo(args.address, args.count, reuse=args.mode == "reuse")
+        rate = work_on_disqo(args.address, args.count)
     elif args.kind == "redis":
         rate = work_on_redis(args.address, args.count)
     else:

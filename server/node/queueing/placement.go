@@ -31,6 +31,8 @@ func (qs *Queues) place(spec *model.Spec, async bool, growth int64) error {
 			case err == nil, cause == admission.Memory && qs.fitsPeersReserve(spec, copies):
 				spec.External = true
 				return nil
+			case err == ErrNoMemoryForOrder: // the usual text would blame the node that the client uses
+				return qs.gate.Refuse(cause, nil, err)
 			default:
 				return qs.gate.Refuse(cause, spec.Queue, err)
 			}

@@ -22,14 +22,15 @@ func TestMemoryLevels(t *testing.T) {
 		nodetest.Add(t, n, once)
 	}
 	require.Len(t, nodetest.Fetch(t, n, 300, "once"), 300)
-	var short *replication.Shortage
-	for {
-		if _, _, err := n.Queues.Add(nodetest.Spec("q", strings.Repeat("x", 1000)), queueing.AwaitsCopies, &shards.AOFPos{}); err != nil {
-			require.ErrorAs(t, err, &short)
-			require.Equal(t, "I'm out of memory", short.Reason)
-			break
-		}
+	for range 300 {
+		nodetest.Add(t, n, nodetest.Spec("q", strings.Repeat("x", 100)))
 	}
+	require.Zero(t, n.Shards.MemoryLevel())
+	n.Shards.SetMaxMemory(n.Shards.Used() * 100 / 80)
+	_, _, err := n.Queues.Add(nodetest.Spec("q", "x"), queueing.AwaitsCopies, &shards.AOFPos{})
+	var short *replication.Shortage
+	require.ErrorAs(t, err, &short)
+	require.Equal(t, "I'm out of memory", short.Reason)
 	require.Equal(t, 1, n.Shards.MemoryLevel())
 	jobs := n.Shards.Jobs()
 	n.Shards.SetMaxMemory(n.Shards.Used())

@@ -50,10 +50,10 @@ func TestAcknowledgedAnywhere(t *testing.T) {
 	})
 }
 
-// DELJOB deletes only the copy of one node.
+// With the meanings of Disque, DELJOB deletes only the copy of one node.
 func TestDelJobIsLocal(t *testing.T) {
 	servertest.Virtual(t, func(t *testing.T) {
-		s := cluster(t, 3)
+		s := cluster(t, 3, "--profile", "disque")
 		id := s.c[0].Job("q", "b", "REPLICATE", "3")
 		require.Equal(t, ":1\r\n", s.c[1].Do("DELJOB", id))
 		require.Equal(t, ":0\r\n", s.c[1].Do("DELJOB", id))
@@ -72,7 +72,7 @@ func TestOrphanAck(t *testing.T) {
 		id, _, other := s.addOnTwo()
 		s.isolate(other)
 		require.Equal(t, ":0\r\n", s.c[other].Do("ACKJOB", id))
-		m := s.c[other].Fields("SHOW", id)
+		m := s.c[other].Fields("SHOW", id, "LOCAL")
 		require.Equal(t, "acked", m["state"])
 		require.Equal(t, id, m["id"])
 		require.Nil(t, m["queue"])
@@ -123,10 +123,10 @@ func TestWorkingAndNackElsewhere(t *testing.T) {
 			time.Sleep(time.Second)
 			require.Equal(t, 3, s.countStates(id, "active"), "after %d", i)
 		}
-		require.Equal(t, ":1\r\n", s.c[1].Do("NACK", id))
+		require.Equal(t, ":1\r\n", s.c[1].Do("NACK", id, "DELAY", "0"))
 		require.Equal(t, "queued", s.state(0, id))
 		s.eventually("all nodes know the NACK", func() bool {
-			return !slices.ContainsFunc([]int{0, 1, 2}, func(i int) bool { return s.c[i].Fields("SHOW", id)["nacks"] != int64(1) })
+			return !slices.ContainsFunc([]int{0, 1, 2}, func(i int) bool { return s.c[i].Fields("SHOW", id, "LOCAL")["nacks"] != int64(1) })
 		})
 		require.Equal(t, 1, s.countStates(id, "queued"))
 		require.Regexp(t, "nacks\r\n:1\r\n", s.c[1].Do("GETJOB", "WITHCOUNTERS", "FROM", "q"))

@@ -41,11 +41,11 @@ func TestCopiesAreMade(t *testing.T) {
 			}
 			require.Equal(t, state, s.state(0, id), options)
 			s.eventually("the first node knows that all copies are confirmed: "+options, func() bool {
-				m := s.c[0].Fields("SHOW", id)
+				m := s.c[0].Fields("SHOW", id, "LOCAL")
 				return len(m["nodes-delivered"].([]any)) >= want.repl && len(m["nodes-confirmed"].([]any)) == 0
 			})
 			for i, c := range s.c {
-				m := c.Fields("SHOW", id)
+				m := c.Fields("SHOW", id, "LOCAL")
 				if m == nil {
 					continue
 				}
@@ -68,7 +68,7 @@ func TestDefaultCopies(t *testing.T) {
 		copies := func() int {
 			id := s.c[0].Job("q", "b")
 			n := s.copies(id)
-			repl := s.c[0].Fields("SHOW", id)["repl"].(int64)
+			repl := s.c[0].Fields("SHOW", id, "LOCAL")["repl"].(int64)
 			s.waitCopies(id, int(repl))
 			return int(repl)*10 + min(n, int(repl))
 		}
@@ -142,14 +142,14 @@ func TestSyncTimesOut(t *testing.T) {
 func TestPausedReplicaRefuses(t *testing.T) {
 	servertest.Virtual(t, func(t *testing.T) {
 		s := cluster(t, 4)
-		s.c[1].Do("PAUSE", "q", "in")
+		s.c[1].Do("PAUSE", "q", "in", "LOCAL")
 		for range 10 {
 			id := s.c[0].Job("q", "b", "REPLICATE", "3")
 			require.Empty(t, s.state(1, id))
 			require.Equal(t, 3, s.copies(id))
 		}
 		require.Regexp(t, noSpace, s.c[0].Do("ADDJOB", "q", "b", "0", "REPLICATE", "4"))
-		require.Equal(t, "+none\r\n", s.c[1].Do("PAUSE", "q", "none"))
+		require.Equal(t, "+none\r\n", s.c[1].Do("PAUSE", "q", "none", "LOCAL"))
 		id := s.c[0].Job("q", "late", "REPLICATE", "4")
 		require.Equal(t, 4, s.copies(id), "the node is asked again after the pause")
 	})
@@ -158,7 +158,7 @@ func TestPausedReplicaRefuses(t *testing.T) {
 // PAUSE with bcast changes the queue on all nodes.
 func TestPauseBroadcast(t *testing.T) {
 	servertest.Virtual(t, func(t *testing.T) {
-		s := cluster(t, 3)
+		s := cluster(t, 3, "--profile", "disque")
 		for _, pause := range []string{"all", "in", "out", "none"} {
 			want := servertest.Decode(t, s.c[0].Do("PAUSE", "q", pause, "bcast"))
 			require.Equal(t, pause, want)

@@ -58,10 +58,10 @@ func TestLeavingWithTheDead(t *testing.T) {
 		s.eventually("the leaving node has no jobs", func() bool { return s.c[0].InfoNumber("registered_jobs") == 0 })
 		for _, id := range []string{dead, once} { // the state of a job arrives after its copy
 			s.eventually(id+" is dead", func() bool { return s.state(1, id) == "dead" })
-			require.Equal(t, "r", s.c[1].Fields("SHOW", id, "FULL")["reason"])
+			require.Equal(t, "r", s.c[1].Fields("SHOW", id, "FULL", "LOCAL")["reason"])
 		}
 		s.eventually("the job still waits", func() bool {
-			m := s.c[1].Fields("SHOW", wait, "FULL")
+			m := s.c[1].Fields("SHOW", wait, "FULL", "LOCAL")
 			requeue, _ := m["next-requeue-within"].(int64)
 			return m["state"] == "active" && requeue > 2_900_000
 		})

@@ -27,7 +27,7 @@ func awaitCanStop(t *testing.T, c *servertest.Client) {
 func lackingCopies(ids []string, nodes []*servertest.Client) int {
 	copies := make([]int, len(ids))
 	for _, c := range nodes {
-		for i, reply := range servertest.Each(c, ids, func(id string) []string { return []string{"SHOW", id} }) {
+		for i, reply := range servertest.Each(c, ids, func(id string) []string { return []string{"SHOW", id, "LOCAL"} }) {
 			if strings.Contains(reply, ids[i]) {
 				copies[i]++
 			}
@@ -52,11 +52,11 @@ func TestReasonToDelayStop(t *testing.T) {
 
 		s.c[1].Job("q", "b", "REPLICATE", "1")
 		for _, c := range []*servertest.Client{s.c[0], s.c[2], s.c[3]} {
-			c.Expect("in", "PAUSE q in")
+			c.Expect("in", "PAUSE q in LOCAL")
 		}
 		s.c[1].Expect("OK", "CLUSTER LEAVING yes")
 		require.ErrorContains(t, s.nodes[1].Broker.ReasonToDelayStop(), "jobs that no other node holds")
-		s.c[2].Expect("none", "PAUSE q none")
+		s.c[2].Expect("none", "PAUSE q none LOCAL")
 		s.eventually("the leaving node may stop", mayStop(1))
 	})
 }

@@ -23,11 +23,11 @@ func TestDeadEverywhere(t *testing.T) {
 		for at := range s.c {
 			giver := 0
 			s.eventually("the job is queued, and both its node and the next node know the failures so far", func() bool {
-				if s.c[at].Fields("SHOW", id, "FULL")["nacks"] != int64(at) {
+				if s.c[at].Fields("SHOW", id, "FULL", "LOCAL")["nacks"] != int64(at) {
 					return false
 				}
 				for i, c := range s.c {
-					if m := c.Fields("SHOW", id, "FULL"); m["state"] == "queued" && m["tries"] == int64(at) {
+					if m := c.Fields("SHOW", id, "FULL", "LOCAL"); m["state"] == "queued" && m["tries"] == int64(at) {
 						giver = i
 						return true
 					}
@@ -39,7 +39,7 @@ func TestDeadEverywhere(t *testing.T) {
 		}
 		s.waitDead(id, 3)
 		for _, c := range s.c {
-			m := c.Fields("SHOW", id, "FULL")
+			m := c.Fields("SHOW", id, "FULL", "LOCAL")
 			require.Equal(t, []any{int64(3), int64(1), int64(7), "no"}, []any{m["tries"], m["generation"], m["priority"], m["reason"]})
 			require.Equal(t, int64(1), c.Fields("QSTAT", "q", "FULL")["dead"])
 		}
@@ -76,7 +76,7 @@ func TestDeathOutlivesACut(t *testing.T) {
 // QPURGE deletes the jobs that a node knows. With bcast it deletes the jobs of all nodes.
 func TestPurgeEverywhere(t *testing.T) {
 	servertest.Virtual(t, func(t *testing.T) {
-		s := cluster(t, 3)
+		s := cluster(t, 3, "--profile", "disque")
 		for _, bcast := range []bool{false, true} {
 			for range 20 {
 				s.c[0].Job("q", "b", "REPLICATE", "3", "SYNC", "3")

@@ -14,13 +14,13 @@ import (
 
 // noCopyReasons are the two reasons why a node does not keep copies. The functions bring node 0 into that state.
 var noCopyReasons = map[string]struct {
-	reason string
-	begin  func(*testing.T, *testCluster)
+	refusal string // matches the reply if too few nodes are left for a job
+	begin   func(*testing.T, *testCluster)
 }{
-	"leaving": {"I'm leaving the cluster", func(t *testing.T, s *testCluster) {
+	"leaving": {`^-NOREPL Not enough reachable nodes.*(I'm leaving the cluster \(copies wanted 3|level \(copies wanted 4), possible 2\)`, func(t *testing.T, s *testCluster) {
 		require.Equal(t, "+OK\r\n", s.c[0].Do("CLUSTER", "LEAVING", "yes"))
 	}},
-	"memory": {"I'm out of memory", func(t *testing.T, s *testCluster) {
+	"memory": {`^-OOM no room in the queue "q": this node is out of memory`, func(t *testing.T, s *testCluster) {
 		for i := range 20 {
 			s.c[0].Job("full", strings.Repeat("x", 1000), "REPLICATE", "1", "DELAY", strconv.Itoa(1000+i))
 		}
@@ -76,11 +76,9 @@ func TestExternalAdds(t *testing.T) {
 				s.waitGone(id)
 			}
 			require.Equal(t, had, s.c[0].InfoNumber("registered_jobs"))
-			const few = "-NOREPL Not enough reachable nodes for the requested replication level"
-			want := few + ", since I'm unable to hold a copy of the message for the following reason: " + u.reason + " (copies wanted 3, possible 2)\r\n"
-			require.Equal(t, want, s.c[0].Do("ADDJOB", "q", "b", "0", "REPLICATE", "3"))
-			require.Equal(t, want, s.c[0].Do("ADDJOB", "q", "b", "0", "REPLICATE", "3", "ASYNC"))
-			require.Equal(t, few+" (copies wanted 4, possible 2)\r\n", s.c[0].Do("ADDJOB", "q", "b", "0", "REPLICATE", "4"))
+			for _, options := range []string{"3", "3 ASYNC", "4"} {
+				require.Regexp(t, u.refusal, s.c[0].Do(strings.Fields("ADDJOB q b 0 REPLICATE "+options)...))
+			}
 		})
 	}
 }

@@ -37,15 +37,15 @@ func TestConsumerWaitsElsewhere(t *testing.T) {
 		}
 		require.Less(t, slowest, atOnce)
 
-		stat := s.c[1].Fields("QSTAT", "q")
+		stat := s.c[1].Fields("QSTAT", "q", "LOCAL")
 		require.Equal(t, []any{s.ids[0]}, stat["import-from"])
 		require.Positive(t, stat["import-rate"])
 		require.EqualValues(t, 0, stat["len"])
-		scan := servertest.Decode(t, s.c[1].Do("QSCAN", "0", "BUSYLOOP", "IMPORTRATE", "1")).([]any)
+		scan := servertest.Decode(t, s.c[1].Do("QSCAN", "0", "BUSYLOOP", "IMPORTRATE", "1", "LOCAL")).([]any)
 		require.Equal(t, []any{"q"}, scan[1])
-		scan = servertest.Decode(t, s.c[0].Do("QSCAN", "0", "BUSYLOOP", "IMPORTRATE", "1")).([]any)
+		scan = servertest.Decode(t, s.c[0].Do("QSCAN", "0", "BUSYLOOP", "IMPORTRATE", "1", "LOCAL")).([]any)
 		require.Empty(t, scan[1], "the other node imports nothing")
-		require.Empty(t, s.c[0].Fields("QSTAT", "q")["import-from"])
+		require.Empty(t, s.c[0].Fields("QSTAT", "q", "LOCAL")["import-from"])
 		s.waitEmpty()
 	})
 }

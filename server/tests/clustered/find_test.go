@@ -116,9 +116,9 @@ func TestClusterShowsEachJobOnceInItsState(t *testing.T) {
 			}
 			require.Equal(t, []any{"bounced", int64(1)}, scanAll(t, c, "JSCAN CLUSTER REPLY reasons"))
 		}
-		require.Empty(t, scanAll(t, s.c[3], "JSCAN"), "the plain form shows this node")
-		require.ElementsMatch(t, []string{jobs["active"], jobs["backing off"], jobs["delayed"]}, scanAll(t, s.c[0], "JSCAN STATE active"))
-		require.ElementsMatch(t, []string{jobs["backing off"], jobs["delayed"]}, scanAll(t, s.c[0], "JSCAN STATE delayed"))
+		require.Empty(t, scanAll(t, s.c[3], "JSCAN LOCAL"))
+		require.ElementsMatch(t, []string{jobs["active"], jobs["backing off"], jobs["delayed"]}, scanAll(t, s.c[0], "JSCAN LOCAL STATE active"))
+		require.ElementsMatch(t, []string{jobs["backing off"], jobs["delayed"]}, scanAll(t, s.c[0], "JSCAN LOCAL STATE delayed"))
 	})
 }
 
@@ -167,14 +167,14 @@ func TestKickInCluster(t *testing.T) {
 		}
 		require.Equal(t, map[any]int64{"bounced": 1200, "": 300}, reasons)
 
-		require.Equal(t, ":0\r\n", c.Do("KICK", "mail", "REASON", "bounced"))
+		require.Equal(t, ":0\r\n", c.Do("KICK", "mail", "REASON", "bounced", "LOCAL"))
 		require.Equal(t, ":1100\r\n", c.Do("KICK", "mail", "COUNT", "1100", "REASON", "bounced", "CLUSTER"))
 		require.ElementsMatch(t, bounced[1100:], scanAll(t, c, "JSCAN CLUSTER STATE dead REASON bounced"), "the newest are left")
 		require.Equal(t, ":400\r\n", c.Do("KICK", "mail", "CLUSTER"))
 		require.Equal(t, ":0\r\n", c.Do("KICK", "mail", "CLUSTER"))
 		queued := int64(0)
 		for _, c := range s.c {
-			queued += servertest.Decode(t, c.Do("QLEN", "mail")).(int64)
+			queued += servertest.Decode(t, c.Do("QLEN", "mail", "LOCAL")).(int64)
 		}
 		require.EqualValues(t, 1500, queued)
 	})

@@ -50,7 +50,7 @@ func (s *testCluster) eventually(what string, holds func() bool) {
 // state returns the state of a job at a node, or "" if the node does not know it.
 func (s *testCluster) state(node int, id string) string {
 	s.t.Helper()
-	m := s.c[node].Fields("SHOW", id)
+	m := s.c[node].Fields("SHOW", id, "LOCAL")
 	if m == nil {
 		return ""
 	}

@@ -169,6 +169,7 @@ func TestRefusalNamesTheNodeToForget(t *testing.T) {
 				awaitCanStop(t, s.c[2])
 			}
 			jobs := servertest.DecodeJobs(t, s.c[0].Do("GETJOB", "COUNT", strconv.Itoa(shortElements), "FROM", "large"))
+			require.Len(t, jobs, shortElements)
 			servertest.Each(s.c[0], jobs, func(j servertest.Job) []string { return []string{"ACKJOB", j.ID} })
 			time.Sleep(settleTime)
 			fillTo(s.c[0], 80)

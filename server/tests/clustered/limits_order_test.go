@@ -100,12 +100,9 @@ func TestLimitsOrderAtAFullLeader(t *testing.T) {
 	servertest.Virtual(t, func(t *testing.T) {
 		s := cluster(t, 2)
 		leader := s.leader()
-		s.c[leader].Expect("OK", "CONFIG SET maxmemory 4mb")
-		s.c[leader].Expect("OK", "QSET q ORDERED")
-		var reply string
-		for i := 0; i < 100 && !strings.HasPrefix(reply, "-"); i++ {
-			reply = s.c[1-leader].Do("ADDJOB", "q", strings.Repeat("x", 64<<10), "0", "REPLICATE", "1")
-		}
+		s.c[leader].Job("large", strings.Repeat("x", 800<<10), "REPLICATE", "1")
+		s.c[leader].Expect("OK OK", "QSET q ORDERED", "CONFIG SET maxmemory 1mb")
+		reply := s.c[1-leader].Do("ADDJOB", "q", "x", "0", "REPLICATE", "1")
 		require.Contains(t, reply, "-OOM the leader must hold all jobs of an ORDERED queue")
 	})
 }

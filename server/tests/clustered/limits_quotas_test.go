@@ -130,7 +130,7 @@ func loggedExpired(t *testing.T, list []*servertest.Server, queue string) (sum i
 // Queued, leased and dead jobs expire. The counters and the logs of all nodes together have each once.
 func TestLimitsExpiryCountsOnce(t *testing.T) {
 	servertest.Virtual(t, func(t *testing.T) {
-		s := cluster(t, 3)
+		s := cluster(t, 3, "--default-onexpire", "drop")
 		s.c[0].Expect("OK", "QSET limited FAIR")
 		queues := []string{"plain", "limited"}
 		for _, queue := range queues {
@@ -172,7 +172,7 @@ func TestLimitsKeepExpiredJobs(t *testing.T) {
 			for _, c := range clients {
 				for _, id := range ids {
 					s.eventually("the job is dead", func() bool {
-						job := c.Fields("SHOW", id, "FULL")
+						job := c.Fields("SHOW", id, "FULL", "LOCAL")
 						return job["state"] == "dead" && job["reason"] == "expired"
 					})
 				}

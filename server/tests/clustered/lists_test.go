@@ -65,7 +65,7 @@ func TestLookupBetweenListCommands(t *testing.T) {
 		}
 		require.Contains(t, exec(foreign), "-EXECABORT ", "as at a single node")
 		require.Equal(t, []any{int64(1), int64(1), int64(1)}, servertest.Decode(t, exec(own)))
-		s.eventually("the own job is done", func() bool { return holder.Fields("SHOW", own) == nil })
-		require.NotNil(t, holder.Fields("SHOW", foreign))
+		s.eventually("the own job is done", func() bool { return holder.Fields("SHOW", own, "LOCAL") == nil })
+		require.NotNil(t, holder.Fields("SHOW", foreign, "LOCAL"))
 	})
 }

@@ -35,7 +35,7 @@ func TestForget(t *testing.T) {
 			require.Equal(t, "2", c.ClusterInfo("cluster_size"))
 		}
 		id = c.Job("q", "b")
-		require.EqualValues(t, 2, c.Fields("SHOW", id)["repl"])
+		require.EqualValues(t, 2, c.Fields("SHOW", id, "LOCAL")["repl"])
 	})
 }
 
@@ -47,7 +47,7 @@ func TestForgetAndMeet(t *testing.T) {
 			c.Send(string(servertest.Command("CLUSTER", "FORGET", s.ids[1-i])) + string(servertest.Command("ADDJOB", "q", "b", "0")))
 			require.Equal(t, "+OK\r\n", c.Raw())
 			id := strings.Trim(c.Raw(), "+\r\n")
-			require.EqualValues(t, 1, c.Fields("SHOW", id)["repl"], "FORGET works before its reply")
+			require.EqualValues(t, 1, c.Fields("SHOW", id, "LOCAL")["repl"], "FORGET works before its reply")
 		}
 		require.Len(t, s.c[0].Rows(), 1)
 		s.c[0].Meet(s.c[1])

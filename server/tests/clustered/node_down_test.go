@@ -218,7 +218,7 @@ func TestNodeThatReturnsAgreesAboutFailuresAndExpiry(t *testing.T) {
 		s.restart(0)
 		time.Sleep(2 * time.Minute)
 		require.Nil(t, s.c[0].Fields("SHOW", buried, "FULL", "LOCAL")["reason"])
-		require.Equal(t, "queued", s.state(0, kicked))
+		require.Equal(t, "queued", s.c[0].Fields("SHOW", kicked)["state"])
 		shown := s.c[0].Fields("SHOW", failed, "FULL", "LOCAL")
 		require.Contains(t, shown, "failed-at")
 		require.Equal(t, "broken", shown["reason"])

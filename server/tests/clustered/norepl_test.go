@@ -14,7 +14,7 @@ const jobRemoved = "-NOREPL job removed (expired?) before the requested replicat
 func (s *testCluster) waitingJob(node int) (id string) {
 	s.t.Helper()
 	s.eventually("an ADDJOB waits for copies", func() bool {
-		list := servertest.Decode(s.t, s.c[node].Do("JSCAN", "0", "BUSYLOOP", "STATE", "wait-repl")).([]any)[1].([]any)
+		list := servertest.Decode(s.t, s.c[node].Do("JSCAN", "0", "BUSYLOOP", "STATE", "wait-repl", "LOCAL")).([]any)[1].([]any)
 		if len(list) == 1 {
 			id = list[0].(string)
 		}
@@ -32,7 +32,7 @@ func TestAddsThatEndEarly(t *testing.T) {
 		reply   string
 		options []string
 	}{
-		"DELJOB":   {[]string{"DELJOB", "ID"}, jobRemoved, nil},
+		"DELJOB":   {[]string{"DELJOB", "ID", "LOCAL"}, jobRemoved, nil},
 		"FLUSHALL": {[]string{"DEBUG", "FLUSHALL"}, jobRemoved, nil},
 		"expired":  {[]string{"PING"}, jobRemoved, []string{"TTL", "1", "RETRY", "1"}},
 		"ACKJOB":   {[]string{"ACKJOB", "ID"}, `+ID` + "\r\n", nil},
@@ -81,7 +81,7 @@ func TestDeadNodeIsKnown(t *testing.T) {
 		require.Equal(t, "-NOREPL Not enough reachable nodes for the requested replication level (copies wanted 3, possible 2)\r\n", s.c[0].Do("ADDJOB", "q", "b", "0", "REPLICATE", "3"))
 		id := s.c[0].Job("q", "b")
 		require.Equal(t, 2, s.copies(id))
-		require.EqualValues(t, 3, s.c[0].Fields("SHOW", id)["repl"])
+		require.EqualValues(t, 3, s.c[0].Fields("SHOW", id, "LOCAL")["repl"])
 		require.Equal(t, "+OK\r\n", s.c[1].Do("CLUSTER", "LEAVING", "yes"))
 		s.eventually("the node is leaving", func() bool { return s.c[0].ClusterInfo("cluster_reachable_nodes") == "0" })
 		require.Equal(t, "-NOREPL Not enough reachable nodes for the requested replication level (copies wanted 2, possible 1)\r\n", s.c[0].Do("ADDJOB", "q", "b", "0", "REPLICATE", "2"))

@@ -47,7 +47,7 @@ func TestPipelineKeepsItsOrder(t *testing.T) {
 			ids = append(ids, servertest.JobID(t, s.c[0].Raw()))
 		}
 		for i := range n {
-			m := s.c[i%3].Fields("SHOW", ids[i])
+			m := s.c[i%3].Fields("SHOW", ids[i], "LOCAL")
 			require.Equal(t, strconv.Itoa(i), m["body"], "the reply belongs to this job")
 		}
 		require.Len(t, servertest.DecodeJobs(t, s.c[0].Do("GETJOB", "COUNT", "1000", "FROM", "q")), n)
@@ -74,13 +74,13 @@ func TestMixedPipeline(t *testing.T) {
 			string(servertest.Command("ADDJOB", "m", "in multi", "0", "REPLICATE", "2")) +
 			string(servertest.Command("QLEN", "m")) +
 			string(servertest.Command("EXEC")) +
-			string(servertest.Command("SHOW", known)) +
+			string(servertest.Command("SHOW", known, "LOCAL")) +
 			string(servertest.Command("GETJOB", "TIMEOUT", "20000", "FROM", "m")))
-		s.eventually("ACKJOB does not wait for the ADDJOBs", func() bool { return other.Do("SHOW", known) == "*-1\r\n" || other.Do("SHOW", known) == "$-1\r\n" })
-		s.eventually("one of the three jobs is queued", func() bool { return other.Do("QLEN", "q") == ":1\r\n" })
-		s.eventually("one ADDJOB has timed out", func() bool { return strings.Contains(other.Do("JSCAN", "BUSYLOOP", "STATE", "acked"), "D-") })
+		s.eventually("ACKJOB does not wait for the ADDJOBs", func() bool { return other.Do("SHOW", known, "LOCAL") == "$-1\r\n" })
+		s.eventually("one of the three jobs is queued", func() bool { return other.Do("QLEN", "q", "LOCAL") == ":1\r\n" })
+		s.eventually("one ADDJOB has timed out", func() bool { return strings.Contains(other.Do("JSCAN", "BUSYLOOP", "STATE", "acked", "LOCAL"), "D-") })
 		c.Silent(300 * time.Millisecond)
-		require.Equal(t, ":1\r\n", other.Do("QLEN", "q"), "GETJOB waits for the ADDJOBs")
+		require.Equal(t, ":1\r\n", other.Do("QLEN", "q", "LOCAL"), "GETJOB waits for the ADDJOBs")
 		s.reconnect(1)
 		first := servertest.JobID(t, c.Raw())
 		require.Regexp(t, "^-NOREPL Timeout reached .*copies on 1, no answer from "+s.ids[1]+"\r\n$", c.Raw())
@@ -171,7 +171,7 @@ func TestMoreAddsThanMayWait(t *testing.T) {
 		for range n {
 			servertest.JobID(t, s.c[0].Raw())
 		}
-		require.Equal(t, fmt.Sprintf(":%d\r\n", n), other.Do("QLEN", "q"))
+		require.Equal(t, fmt.Sprintf(":%d\r\n", n), other.Do("QLEN", "q", "LOCAL"))
 		require.Equal(t, n, s.c[1].InfoNumber("registered_jobs"))
 	})
 }

@@ -28,7 +28,7 @@ func (s *testCluster) spreadJobs(queue string, runs ...int) {
 // shares returns how many jobs of a queue each node has. It is the leader's number at all nodes if they take the queue for a list.
 func (s *testCluster) shares(queue string) (lengths []any) {
 	for _, c := range s.c {
-		lengths = append(lengths, c.Pipeline("QLEN " + queue)[0])
+		lengths = append(lengths, c.Pipeline("QLEN " + queue + " LOCAL")[0])
 	}
 	return lengths
 }
@@ -114,7 +114,7 @@ func TestWatchOfABacklog(t *testing.T) {
 // A follower reads a backlog and takes its jobs without the leader.
 func TestBacklogNeedsNoLeader(t *testing.T) {
 	servertest.Virtual(t, func(t *testing.T) {
-		s := cluster(t, 3)
+		s := cluster(t, 3, "--command-scope", "node")
 		for _, c := range s.c {
 			c.Expect("0", "DBSIZE") // it waits for the leader
 		}

@@ -46,14 +46,14 @@ func TestLaterNodesLearnPauseAndPurge(t *testing.T) {
 		nodes[2].Stop(t)
 		require.Equal(t, "+out\r\n", s.c[0].Do("PAUSE", "paused", "out", "bcast"))
 		require.Equal(t, ":0\r\n", s.c[0].Do("QPURGE", "purged", "BCAST"))
-		s.eventually("node 1 knows it", func() bool { return s.c[1].Do("PAUSE", "paused", "state") == "+out\r\n" })
+		s.eventually("node 1 knows it", func() bool { return s.c[1].Do("PAUSE", "paused", "state", "LOCAL") == "+out\r\n" })
 		nodes[0].Stop(t) // it cannot repeat the commands
 
 		nodes = []*servertest.Server{nodes[1], servertest.Start(t, away...), servertest.Start(t)}
 		s = connect(t, nodes)
 		s.c[0].Meet(s.c[2])
 		for _, c := range s.c[1:] {
-			s.eventually("the queue is paused", func() bool { return c.Do("PAUSE", "paused", "state") == "+out\r\n" })
+			s.eventually("the queue is paused", func() bool { return c.Do("PAUSE", "paused", "state", "LOCAL") == "+out\r\n" })
 		}
 		s.eventually("the job is deleted", func() bool { return s.state(1, old) == "" })
 		id := s.c[1].Job("purged", "new", "REPLICATE", "1")
@@ -69,6 +69,10 @@ func TestFullClusterRefuses(t *testing.T) {
 		for _, c := range s.c {
 			s.eventually("the node is full", func() bool { return c.Do("ADDJOB", "full", body, "300", "REPLICATE", "1")[0] == '-' })
 		}
+		for _, c := range s.c {
+			fillTo(c, 80)
+		}
+		time.Sleep(settleTime)
 		for _, c := range s.c {
 			for _, options := range [][]string{nil, {"REPLICATE", "1"}, {"REPLICATE", "3"}, {"RETRY", "0", "REPLICATE", "1"}} {
 				start := time.Now()

@@ -31,7 +31,7 @@ func (s *testCluster) requireOthersGoOn() {
 	for range backlogJobs {
 		s.c[0].GetOne("backlog")
 	}
-	ticks := func() int64 { return servertest.Decode(t, s.c[2].Do("QLEN", "ticks")).(int64) }
+	ticks := func() int64 { return servertest.Decode(t, s.c[2].Do("QLEN", "ticks", "LOCAL")).(int64) }
 	own := ticks() + 1 // a run that began before the node was sick may still wait for the others
 	for range 4 {
 		for strings.HasPrefix(s.c[0].Do("GETJOB", "NOHANG", "FROM", "ticks"), "*1") {

@@ -18,7 +18,7 @@ func TestWorkingAtNodeWithoutCopy(t *testing.T) {
 		id := s.c[0].Job("mail", "b", "REPLICATE", "2", "RETRY", "60")
 		delivery := servertest.Decode(t, s.c[0].Do("GETJOB", "WITHTOKEN", "FROM", "mail")).([]any)[0].([]any)
 		token := delivery[len(delivery)-1].(int64)
-		stranger := slices.IndexFunc(s.c, func(c *servertest.Client) bool { return c.Fields("SHOW", id) == nil })
+		stranger := slices.IndexFunc(s.c, func(c *servertest.Client) bool { return c.Fields("SHOW", id, "LOCAL") == nil })
 		c := s.c[stranger]
 		named := func(token int64) string { return id + ":" + strconv.FormatInt(token, 10) }
 		require.Equal(t, ":60\r\n", c.Do("WORKING", id))

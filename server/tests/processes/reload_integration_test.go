@@ -61,7 +61,7 @@ func TestLimitsDirectiveRemovedWhileStopped(t *testing.T) {
 	t.Parallel()
 	file := filepath.Join(t.TempDir(), "disqo.conf")
 	dir := t.TempDir()
-	require.NoError(t, os.WriteFile(file, []byte("queue old FAIR\n"), 0o600))
+	require.NoError(t, os.WriteFile(file, []byte("appendonly no\nqueue old FAIR\n"), 0o600))
 	p := servertest.ExecFile(t, file, dir)
 	other := servertest.Exec(t)
 	servertest.JoinAt(t, p.Addr, other.Addr)
@@ -69,7 +69,7 @@ func TestLimitsDirectiveRemovedWhileStopped(t *testing.T) {
 	id := p.Dial(t).Self().ID
 	c.Await("[[pattern old fair 1 configured-at "+id+"]]", "QGET")
 	require.Zero(t, p.Terminate(t))
-	require.NoError(t, os.WriteFile(file, []byte("queue new FAIR\n"), 0o600))
+	require.NoError(t, os.WriteFile(file, []byte("appendonly no\nqueue new FAIR\n"), 0o600))
 	servertest.ExecFile(t, file, dir)
 	c.Await("[[pattern new fair 1 configured-at "+id+"]]", "QGET")
 }

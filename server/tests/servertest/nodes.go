@@ -40,17 +40,18 @@ func StartNodes(t *testing.T, n int, directives ...string) *Nodes {
 
 // OnEachSetup runs a test on one node, on three, and on three whose leader is restarted during Repeat.
 func OnEachSetup(t *testing.T, test func(*testing.T, *Nodes)) {
-	withLog := []string{"--appendonly", "yes", "--appendfsync", "no", "--aof-segment-size", "8mb"}
+	inMemory := []string{"--appendonly", "no"}
+	withLog := []string{"--appendfsync", "no", "--aof-segment-size", "8mb"} // with syncs, a single node would take too long
 	for _, setup := range []struct {
 		name       string
 		size       int
 		restarting bool
 		directives []string
 	}{
-		{"one node", 1, false, nil},
+		{"one node", 1, false, inMemory},
 		{"one node with a log", 1, false, withLog},
 		{"three nodes", 3, false, nil},
-		{"restarts", 3, true, nil},
+		{"restarts", 3, true, inMemory},
 		{"restarts with a log", 3, true, withLog},
 	} {
 		t.Run(setup.name, func(t *testing.T) {

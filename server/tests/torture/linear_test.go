@@ -231,7 +231,7 @@ func record(t *testing.T, addr string, run int, seed uint64) [][]porcupine.Opera
 // the broker has a log.
 func TestLinearizable(t *testing.T) {
 	first := seed.Rand(t).Uint64()
-	brokers := []*servertest.Process{start(t), start(t, "--appendonly", "yes", "--appendfsync", "always")}
+	brokers := []*servertest.Process{start(t, "--appendonly", "no"), start(t, "--appendfsync", "always")}
 	var counts [outcomes]int
 	var total, overlapping, handed, longest, runs int
 	var judging, slowest time.Duration
