@@ -89,7 +89,7 @@ func TestQueryDoesNotShowAListThatWasEmptiedSince(t *testing.T) {
 		c.Settle()
 	}
 	require.True(t, c.Owes())
-	writer.send("DEL list")
-	require.Equal(t, ":1", writer.reply(t))
+	writer.send("LTRIM list 1 0")
+	require.Equal(t, "+OK", writer.reply(t))
 	require.Equal(t, "*2 :0 :0", c.reply(t))
 }
