@@ -129,6 +129,9 @@ func newSim(o Options) *sim {
 	o.Time = o.span()
 	s := &sim{o: o, rng: rand.New(rand.NewPCG(o.Seed, 1)), verify: o.Check == ""}
 	s.profile = drawProfile(rand.New(rand.NewPCG(o.Seed, 2)))
+	if o.Check == "promise" && s.profile.logs == defaultLogs { // only the policy always makes that promise
+		s.profile.logs = syncedLogs
+	}
 	s.plan = makePlan(rand.New(rand.NewPCG(o.Seed, 3)), &s.profile, o.Nodes, unit.Millis(o.Time.Milliseconds()))
 	s.plan = planBandwidth(rand.New(rand.NewPCG(o.Seed, 10)), &s.profile, s.plan, o.Nodes, o.Time.Milliseconds())
 	s.plan = planPartialFaults(rand.New(rand.NewPCG(o.Seed, 20)), &s.profile, s.plan, o.Nodes, o.Time.Milliseconds())

@@ -62,6 +62,9 @@ func (k strike) run(t *testing.T, operation func(*trial)) int {
 	r := &trial{side: newSide(o, rand.New(rand.NewPCG(k.seed, 1)), k.size), strike: k, t: t}
 	defer r.endCoroutines()
 	r.profile.logs = defaultLogs
+	if k.fault == "power loss" { // by default, it may bring back a job whose end was not synced
+		r.profile.logs = syncedLogs
+	}
 	r.profile.diskLag = 2
 	r.byMajority = k.majority
 	r.recoverPanics(func() {
