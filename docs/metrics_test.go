@@ -197,11 +197,12 @@ func TestBacklogAlert(t *testing.T) {
 // The other alerts fire when they should, and not before.
 func TestAlerts(t *testing.T) {
 	t.Parallel()
-	nodes := servertest.Cluster(t, 2, "--http-port", "any", "--maxmemory", "1mb")
+	nodes := servertest.Cluster(t, 2, "--http-port", "any", "--maxmemory", "64mb")
 	c := nodes[0].Dial(t)
 	other := nodes[1].Dial(t)
 	p := watch(t, c, other)
 	id := c.Job("mail", strings.Repeat("x", 850<<10), "REPLICATE", "1")
+	require.Equal(t, "+OK\r\n", c.Do("CONFIG", "SET", "maxmemory", "1mb"))
 	p.await(`disqo_refuses_new_jobs{cause="peers"} 1`)
 	p.pass(5 * time.Minute)
 	p.fires("DisqoRefusesJobs")
@@ -231,6 +232,7 @@ func TestAlerts(t *testing.T) {
 }
 
 // The alert about expired jobs fires also if their queue is new, gone, or was never scraped.
+// An expired job is dead, so the alert about dead jobs fires with it.
 func TestExpiryAlert(t *testing.T) {
 	t.Parallel()
 	const alert = "DisqoJobsExpire"
@@ -250,19 +252,19 @@ func TestExpiryAlert(t *testing.T) {
 	for range 2 { // first the queue is new, then it is not
 		expire("mail")
 		p.pass(time.Minute)
-		p.firesFor(alert, "mail")
+		p.firesFor(alert, "mail", "DisqoJobsDie")
 		ends()
 	}
 	expire("brief")
 	p.pass(scrapeEvery)
 	require.Equal(t, "+OK\r\n", c.Do("DEBUG", "FLUSHALL"))
 	p.pass(10 * time.Minute)
-	p.firesFor(alert, "brief")
+	p.firesFor(alert, "brief", "DisqoJobsDie")
 	ends()
 	expire("unseen")
 	require.Equal(t, "+OK\r\n", c.Do("DEBUG", "FLUSHALL"))
 	p.pass(time.Minute)
-	p.firesFor(alert, "")
+	p.firesFor(alert, "", "DisqoJobsDie")
 	ends()
 	p.check()
 }

@@ -126,10 +126,14 @@ func (p *prometheus) fires(alerts ...string) {
 	p.value(`group by (alertname) (ALERTS{alertstate="firing"})`, samples...)
 }
 
-// firesFor says that there is one alert now, and about which queue; "" is none.
-func (p *prometheus) firesFor(alert, queue string) {
+// firesFor says that there is an alert now, and about which queue; "" is none. The only other alerts are those given, which have no queue.
+func (p *prometheus) firesFor(alert, queue string, others ...string) {
 	labels := strings.Replace(fmt.Sprintf("{alertname=%q,queue=%q}", alert, queue), `,queue=""`, "", 1)
-	p.value(`group by (alertname, queue) (ALERTS{alertstate="firing"})`, object{"labels": labels, "value": 1})
+	samples := []object{{"labels": labels, "value": 1}}
+	for _, name := range others {
+		samples = append(samples, object{"labels": fmt.Sprintf("{alertname=%q}", name), "value": 1})
+	}
+	p.value(`group by (alertname, queue) (ALERTS{alertstate="firing"})`, samples...)
 }
 
 // value says what an expression is now.
