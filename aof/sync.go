@@ -20,8 +20,8 @@ func (l *Log) sync() error {
 		if err == nil || l.err != nil {
 			return err
 		}
-		var full *FullError // declared here to avoid an allocation for each sync
-		if !errors.As(err, &full) {
+		full, isFull := errors.AsType[*FullError](err)
+		if !isFull {
 			return err
 		}
 		if err := l.waitForSpace(full); err != nil {

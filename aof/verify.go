@@ -62,8 +62,7 @@ func (l *Log) Verify(sealed int) *ChangedError {
 	for _, s := range inTurn(l.sealed, from, sealed) {
 		l.verify(expectation{number: s.Number, sealedAt: s.used}, func() bool { return s.Number >= l.first })
 	}
-	var changed *ChangedError
-	errors.As(l.err, &changed)
+	changed, _ := errors.AsType[*ChangedError](l.err)
 	return changed
 }
 

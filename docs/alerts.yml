@@ -105,7 +105,7 @@ groups:
         expr: increase(disqo_job_events_total{event="died"}[15m]) > 0
         labels: {severity: warning}
         annotations:
-          summary: "Jobs used up their MAXTRIES, or were buried, at {{ $labels.instance }}"
+          summary: "Jobs used up their MAXTRIES, expired or were buried, at {{ $labels.instance }}"
           description: "JSCAN STATE dead lists them, SHOW id FULL has the reason; KICK puts them back."
       # The counter of the node decides, because it is always there. Those of the queues only
       # supply the name: one may be new, and so have no increase, or it may be gone again.

@@ -43,7 +43,6 @@ func repair(o *options, out *bufio.Writer) (code int, err error) {
 
 // asNewer returns the error if it says that a newer version wrote the AOF. Otherwise it returns nil.
 func asNewer(err error) *aof.VersionError {
-	var newer *aof.VersionError
-	_ = errors.As(err, &newer)
+	newer, _ := errors.AsType[*aof.VersionError](err)
 	return newer
 }

@@ -66,14 +66,7 @@ func isJoinTarget(s string) bool {
 		return true
 	}
 	s, bus, hasBus := strings.Cut(s, "@")
-	host := s
-	port := ""
-	hasPort := false
-	if i := strings.LastIndexByte(s, ':'); i >= 0 {
-		host = s[:i]
-		port = s[i+1:]
-		hasPort = true
-	}
+	host, port, hasPort := strings.CutLast(s, ":")
 	if inner, ok := strings.CutPrefix(host, "["); ok {
 		inner, closed := strings.CutSuffix(inner, "]")
 		ip, err := netip.ParseAddr(inner)

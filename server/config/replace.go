@@ -113,15 +113,15 @@ func updateRecord(size int, data []byte) []byte {
 // recoverUpdate returns the contents of a file. If an update was interrupted and the new contents are complete, it
 // returns those.
 func recoverUpdate(raw []byte) []byte {
-	i := bytes.LastIndex(raw, []byte(updateHead))
-	if i < 0 {
+	before, update, found := bytes.CutLast(raw, []byte(updateHead))
+	if !found {
 		return raw
 	}
-	data, sum, _ := bytes.Cut(raw[i+len(updateHead):], []byte(updateTail))
+	data, sum, _ := bytes.Cut(update, []byte(updateTail))
 	if bytes.HasPrefix(sum, []byte(checksum(data))) { // another interrupted update may follow
 		return data
 	}
-	return recoverUpdate(raw[:i])
+	return recoverUpdate(before)
 }
 
 // writeInPlace overwrites a file that cannot be replaced by a rename.

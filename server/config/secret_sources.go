@@ -45,7 +45,7 @@ func (s *secretSource) secret(args []string, at position) (string, error) {
 	case text == "":
 		return "", errors.New("that " + s.place + " is missing or empty")
 	case checkWord(text) != nil:
-		return "", errors.New("that " + s.place + " must have one line of text, without invisible characters")
+		return "", errors.New("that " + s.place + " must have one line of UTF-8 text, without invisible characters")
 	}
 	return text, nil
 }

@@ -388,7 +388,6 @@ func (s *Session) keepReplacement(a *pendingAdd) {
 
 // asTaken returns the error that says which job has the key already, or nil.
 func asTaken(err error) *model.Taken {
-	var taken *model.Taken
-	errors.As(err, &taken)
+	taken, _ := errors.AsType[*model.Taken](err)
 	return taken
 }

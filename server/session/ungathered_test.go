@@ -22,7 +22,7 @@ func betweenStages(t *testing.T) (atLeader, *nodetest.Node) {
 	next := cluster.NextLeader(old)
 	next.Unread = 1 << 20
 
-	c := newSession(t)
+	c := newSession(t, "--command-scope", "node") // asking all nodes would block, and only replyWithin lets time pass
 	own := c.Broker.Node
 	t.Cleanup(func() { c.Broker.Node = own })
 	c.Broker.Node = next.Node

@@ -40,8 +40,7 @@ func (c *compactor) writeImage() error {
 func (c *compactor) rewriteAll() error {
 	return c.trackRewrite(func() error {
 		log := c.generation.Log
-		var full *aof.FullError
-		if err := log.Rotate(); err != nil && !errors.As(err, &full) {
+		if err := log.Rotate(); err != nil && !errors.As(err, new(*aof.FullError)) {
 			return err
 		}
 		head := log.Head()

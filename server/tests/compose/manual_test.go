@@ -41,7 +41,7 @@ func (p *project) paste(b block) string {
 
 // Each block that uses Docker is one that a test pastes.
 func TestAllBlocksRun(t *testing.T) {
-	pasted := []block{readmeUp, readmeDemo, manualDownUp, manualMove}
+	pasted := []block{readmeUp, readmeDemo, manualDownUp}
 	for _, page := range []string{"README.md", "docs/operate/cluster.md"} {
 		for _, m := range consoleBlock.FindAllStringSubmatch(read(t, root, page), -1) {
 			isThis := func(b block) bool { return b.page == page && strings.HasPrefix(m[1], b.start) }

@@ -21,9 +21,9 @@ func Ask(ctx context.Context, addr string, command ...string) (string, error) {
 	return c.DoText(command...)
 }
 
-// answersQLEN returns an error if the broker does not reply to QLEN, or if it replies -LOADING.
-func answersQLEN(ctx context.Context, addr string) error {
-	_, err := Ask(ctx, addr, "QLEN", "bench")
+// hasLoaded returns an error if the broker does not reply to PING, or if it replies -LOADING.
+func hasLoaded(ctx context.Context, addr string) error {
+	_, err := Ask(ctx, addr, "PING")
 	return err
 }
 

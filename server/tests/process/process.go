@@ -31,7 +31,7 @@ type Program struct {
 	WholeLog bool      // Log returns all output, not only the last 32 KiB
 	Output   io.Writer // gets a copy of the output; may be nil
 
-	// Serves returns nil when the broker serves clients. By default it sends QLEN.
+	// Serves returns nil when the broker serves clients. By default it sends PING.
 	Serves func(ctx context.Context, addr string) error
 
 	// Start, if set, is called instead of cmd.Start. It can change the command's files, environment or namespace.
@@ -69,7 +69,7 @@ func Start(ctx context.Context, prog Program) (*Process, error) {
 // Launch starts a broker and does not wait for it. The process is killed when ctx ends.
 func Launch(ctx context.Context, prog Program) (*Process, error) {
 	if prog.Serves == nil {
-		prog.Serves = answersQLEN
+		prog.Serves = hasLoaded
 	}
 	if prog.Start == nil {
 		prog.Start = (*exec.Cmd).Start

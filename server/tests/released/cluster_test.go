@@ -3,7 +3,6 @@
 package released
 
 import (
-	"context"
 	"fmt"
 	"slices"
 	"strconv"
@@ -57,7 +56,7 @@ func startNodeIn(t *testing.T, dir, program string, directives []string) *node {
 // start starts the node and waits until it has loaded its log.
 func (n *node) start(t *testing.T, program string) {
 	t.Helper()
-	p, err := process.Start(t.Context(), process.Program{Path: program, Dir: n.dir, Args: n.args, Serves: hasLoaded})
+	p, err := process.Start(t.Context(), process.Program{Path: program, Dir: n.dir, Args: n.args})
 	require.NoError(t, err)
 	t.Cleanup(func() {
 		p.Kill()
@@ -67,12 +66,6 @@ func (n *node) start(t *testing.T, program string) {
 	})
 	n.Process = p
 	n.program = program
-}
-
-// hasLoaded returns nil when a node serves clients, even if its peers are down.
-func hasLoaded(ctx context.Context, addr string) error {
-	_, err := process.Ask(ctx, addr, "QLEN", "any", "LOCAL")
-	return err
 }
 
 // restart stops the node in good order and starts it with another program.

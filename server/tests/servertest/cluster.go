@@ -41,9 +41,7 @@ func (c *Client) Rows() (rows []Row) {
 		require.Regexp(c.t, rowPattern, line)
 		r := Row{ID: f[0], Flags: strings.Split(f[2], ","), Connected: f[5] == "connected"}
 		address, bus, _ := strings.Cut(f[1], "@")
-		at := strings.LastIndexByte(address, ':')
-		r.Host = address[:at]
-		r.Port = address[at+1:]
+		r.Host, r.Port, _ = strings.CutLast(address, ":")
 		r.Bus = bus
 		if bus == "" {
 			port, _ := strconv.Atoi(r.Port) // the pattern allows only digits
