@@ -71,7 +71,7 @@ compare: build ## measure side by side with AGAINST=disque=path/to/disque-server
 performance: build ## measure the rates in docs/performance.md, and write them there; AGAINST=disque=path/to/disque-server
 	bash .ci/performance "$(AGAINST)"
 
-ratios: build ## measure the ratios to Redis in docs/performance.md, and write them there; OLDER=0.6:disqo=path/to/disqo
+ratios: build ## measure the ratios to Redis in docs/performance.md, and write them there; OLDER=0.7:disqo=path/to/disqo
 	bash .ci/performance --ratios "$(OLDER)"
 
 more-nodes: build ## print what 3, 5 and 9 nodes do with the same CPU for each, beside NATS JetStream (25 minutes, Linux, Docker)

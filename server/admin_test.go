@@ -56,8 +56,8 @@ func TestLeavingNodeServesJobsButDoesNotWait(t *testing.T) {
 	require.Equal(t, "*1\r\n"+bulks("q", id, "x"), blocked.Do("GETJOB", "FROM", "q"))
 	require.Equal(t, away, blocked.Do("GETJOB", "TIMEOUT", "10", "FROM", "q"))
 	require.Equal(t, nullArray, blocked.Do("GETJOB", "NOHANG", "FROM", "q"))
-	srv.Advance(2 * time.Second)
-	require.Equal(t, ":1\r\n", c.Do("QLEN", "q"), "the job is queued again after RETRY")
+	srv.Advance(3 * time.Second)
+	require.Equal(t, ":1\r\n", c.Do("QLEN", "q"), "the job is queued again after RETRY and the back-off")
 	require.Equal(t, ":1\r\n", c.Do("ACKJOB", id))
 }
 

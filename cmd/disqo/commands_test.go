@@ -49,7 +49,7 @@ func TestHelpOn(t *testing.T) {
 		"help":          "  --help\n",
 		"version":       "  --version\n",
 		"--healthcheck": "  --healthcheck\n      ask ",
-		"appendfsync":   "  appendfsync everysec\n      when to sync ",
+		"appendfsync":   "  appendfsync auto\n      when to sync ",
 		"--PORT":        "  port 7711\n",
 
 		"cluster-announce-ip": "  advertise-addr \"\"\n",

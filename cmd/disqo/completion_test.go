@@ -23,9 +23,9 @@ func completionScript(t *testing.T, shell string) string {
 func TestCompletionInOtherShells(t *testing.T) {
 	t.Parallel()
 	for shell, lines := range map[string][]string{
-		"zsh": {"#compdef disqo\n", "\n\t--appendfsync) compadd always everysec no ;;\n", "'--once:", "'--dry-run:", `start with '\''&'\''`},
+		"zsh": {"#compdef disqo\n", "\n\t--appendfsync) compadd auto always everysec no ;;\n", "'--once:", "'--dry-run:", `start with '\''&'\''`},
 		"fish": {"\ncomplete -c disqo -n __fish_use_subcommand -a top -d '", "from top' -s n -r -d '", "from top' -l once -d '", "from import-disque' -l cacert -r -d '",
-			" -l appendfsync -x -a 'always everysec no' -d '", " -l port -r -d '", `start with \'&\'`},
+			" -l appendfsync -x -a 'auto always everysec no' -d '", " -l port -r -d '", `start with \'&\'`},
 	} {
 		script := completionScript(t, shell)
 		for _, l := range lines {

@@ -235,8 +235,7 @@ func TestJSONLog(t *testing.T) {
 		messages = append(messages, entry.Msg)
 	}
 	require.Contains(t, messages[0], "no cluster-secret is set")
-	require.Contains(t, messages[2], "jobs are kept in memory only")
-	require.Equal(t, []string{"ready for clients", "stopping", "stopped"}, slices.Delete(messages[1:], 1, 5)) // TestFirstStart has the others
+	require.Equal(t, []string{"the append-only file was loaded", "ready for clients", "stopping", "stopped"}, slices.Delete(messages[1:], 2, 4)) // TestFirstStart has the others
 }
 
 func TestFirstStart(t *testing.T) {
