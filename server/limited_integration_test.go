@@ -26,10 +26,25 @@ type limited struct {
 	nodes []*servertest.Server
 	root  []*servertest.Client
 	jobs  map[string]string // by their placeholders
+
+	asksAllNodes bool
 }
 
-func newLimited(t *testing.T) *limited {
-	l := &limited{t: t, nodes: servertest.Cluster(t, 2, "--http-port", "any", "--slowlog-log-slower-than", "0",
+// inBothScopes runs a test with each command-scope.
+func inBothScopes(t *testing.T, test func(*testing.T, *limited)) {
+	t.Parallel()
+	for _, scope := range []string{"cluster", "node"} {
+		t.Run(scope, func(t *testing.T) {
+			t.Parallel()
+			test(t, newLimitedWith(t, scope))
+		})
+	}
+}
+
+func newLimited(t *testing.T) *limited { return newLimitedWith(t, "cluster") }
+
+func newLimitedWith(t *testing.T, scope string) *limited {
+	l := &limited{t: t, asksAllNodes: scope == "cluster", nodes: servertest.Cluster(t, 2, "--command-scope", scope, "--http-port", "any", "--slowlog-log-slower-than", "0",
 		"--user", "mailer", "on", ">pw", "~mail", "~db1:mail", "&*", "+@all")}
 	for _, n := range l.nodes {
 		l.root = append(l.root, n.Dial(t))
@@ -92,10 +107,10 @@ func (l *limited) state() (state []any) {
 	return append(state, l.root[0].Job("billing", "again", "UNIQUE", "secret-key"))
 }
 
-// mayKnow reports whether a request names the job that is done. The second node may keep its key, and then refuses the
-// request as the first one does.
+// mayKnow reports whether the second node may refuse a request as the first one does. It may have asked that node, or keep the
+// key of the job that is done.
 func (l *limited) mayKnow(request string) bool {
-	return strings.Contains(request, l.jobs["$done"]) || strings.Contains(request, url.PathEscape(l.jobs["$done"]))
+	return l.asksAllNodes || strings.Contains(request, l.jobs["$done"]) || strings.Contains(request, url.PathEscape(l.jobs["$done"]))
 }
 
 // requireNoSecret checks that an answer has nothing of the queue billing that the request did not have.
@@ -186,9 +201,9 @@ var attempts = map[string][]string{
 
 // With no command does a limited user learn or change anything of another queue, at any node, alone or in MULTI. A new
 // command or subcommand fails this test until attempts has it.
-func TestLimitedUserWithEachCommand(t *testing.T) {
-	t.Parallel()
-	l := newLimited(t)
+func TestLimitedUserWithEachCommand(t *testing.T) { inBothScopes(t, tryEachCommand) }
+
+func tryEachCommand(t *testing.T, l *limited) {
 	before := l.state()
 	commands, err := command.New(nil)
 	require.NoError(t, err)
@@ -327,9 +342,9 @@ func (l *limited) request(node int, method, path, body string) (status int, answ
 }
 
 // The same for HTTP. A new route under /v1 fails this test until requests has it.
-func TestLimitedUserWithEachRoute(t *testing.T) {
-	t.Parallel()
-	l := newLimited(t)
+func TestLimitedUserWithEachRoute(t *testing.T) { inBothScopes(t, tryEachRoute) }
+
+func tryEachRoute(t *testing.T, l *limited) {
 	var api struct{ Paths map[string]map[string]any }
 	_, text := l.request(0, "GET", "/v1/openapi.json", "")
 	require.NoError(t, json.Unmarshal([]byte(text), &api))

@@ -62,7 +62,7 @@ func TestForwardedWorkers(t *testing.T) {
 		require.Equal(t, []any{c.Self().ID, int64(1), []any{"empty"}}, []any{all["popper"]["node"], all["popper"]["waiting"], all["popper"]["queues"]})
 		require.Equal(t, "getter", workerOf(t, at, ids[0], "CLUSTER"))
 		if addr != followers[0].Addr {
-			require.Empty(t, workersOf(t, at))
+			require.Empty(t, workersOf(t, at, "LOCAL"))
 		}
 	}
 	silent := followers[1].Dial(t).Self().ID

@@ -54,7 +54,7 @@ func TestKillThatCannotGoOn(t *testing.T) {
 		"does not start":  {script(t, "echo no way >&2; exit 1"), "did not start: it ended; its log ends:\nno way"},
 		"ends by itself":  {script(t, binary+` "$1" "$2" "$3" "$4" "$5" "$6" & sleep 0.3; echo farewell >&2; kill $!`), "farewell"},
 		"is not there":    {"/no/such/program", "no such file"},
-		"answers refusal": {script(t, "exec "+binary+` "$1" "$2" "$3" "$4" "$5" "$6" --maxmemory 100kb`), "the broker says: NOREPL"},
+		"answers refusal": {script(t, "exec "+binary+` "$1" "$2" "$3" "$4" "$5" "$6" --maxmemory 100kb`), "the broker says: OOM"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()

@@ -135,8 +135,9 @@ func (s *randomState) work(c *servertest.Client) {
 		{{"ACKJOB", id}},
 		{{"ACKJOB", id, "RESULT", s.oneOf("", s.text())}},
 		{{"ACKJOB", id, "FAILED", s.text()}},
-		{{"NACK", id, "REASON", s.text()}},
-		{append([]string{"NACK", id}, s.someOf([][]string{{"YIELD"}, {"DELAY", s.hours()}, {"BODY", s.text()}})...)},
+		{{"NACK", id, "DELAY", "0", "REASON", s.text()}}, // a back-off would end during the test
+		{append([]string{"NACK", id, "DELAY", "0"}, s.someOf([][]string{{"YIELD"}, {"BODY", s.text()}})...)},
+		{append([]string{"NACK", id, "DELAY", s.hours()}, s.someOf([][]string{{"YIELD"}, {"BODY", s.text()}})...)},
 		{{"BURY", id, "REASON", strings.Repeat(s.text(), 100)}},
 		{{"BURY", id}, {"KICKJOB", id}},
 	}

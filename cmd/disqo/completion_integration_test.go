@@ -38,7 +38,7 @@ printf '%s\n' "${COMPREPLY[@]}"`
 		"disqo help appendf":                     {"appendfilename", "appendfsync"},
 		"disqo help top ":                        {""},
 		"disqo --append":                         {"--appendfilename", "--appendfsync", "--appendonly"},
-		"disqo --appendfsync ":                   {"always", "everysec", "no"},
+		"disqo --appendfsync ":                   {"auto", "always", "everysec", "no"},
 		"disqo --appendfsync e":                  {"everysec"},
 		"disqo disqo.conf --dashboard ":          {"yes", "ro", "no"},
 		"disqo --healthcheck --port 1 --loglev":  {"--loglevel"},

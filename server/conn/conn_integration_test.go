@@ -27,6 +27,8 @@ func TestInputCanBeSplitAnywhere(t *testing.T) {
 	srv, err := server.New(server.Options{Config: set, Log: slog.New(slog.NewTextHandler(io.Discard, nil))})
 	require.NoError(t, err)
 	t.Cleanup(func() { require.NoError(t, srv.Close()) })
+	require.NoError(t, srv.Load(t.Context()))
+	srv.Loaded()
 	commands, err := command.New(nil)
 	require.NoError(t, err)
 	run := func(parts ...[]byte) (replies string) {

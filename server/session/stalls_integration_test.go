@@ -24,7 +24,7 @@ func TestLeaderStallsDuringACommand(t *testing.T) {
 		{"MULTI,LREM from 1 a,RENAME from to,LTRIM to 0 3,RPUSH from a,EXEC", "a", "bcde"},
 	} {
 		t.Run(row.commands, func(t *testing.T) {
-			c := newSession(t)
+			c := newSession(t, "--command-scope", "node") // asking all nodes would block, and only ask lets time pass
 			own := c.Broker.Node
 			defer func() { c.Broker.Node = own }()
 			for _, batch := range []int{-1, 0, 100} { // no steps, all in steps, and only the messages

@@ -389,7 +389,7 @@ func TestClusterTotals(t *testing.T) {
 // If a node is lost, the page shows how many jobs have too few copies, until another node has copies of them.
 func TestLostCopies(t *testing.T) {
 	t.Parallel()
-	nodes := servertest.Cluster(t, 3, "--http-port", "any")
+	nodes := servertest.Cluster(t, 3, "--http-port", "any", "--appendonly", "no") // so a node that stops is lost at once
 	c := nodes[0].Dial(t)
 	for range 50 {
 		c.Job("mail", "x", "REPLICATE", "3")

@@ -16,6 +16,7 @@ func awaitCanStop(t *testing.T, c *servertest.Client) {
 	t.Helper()
 	reply := ""
 	passed := servertest.Within(time.Minute, func() bool {
+		c.Do("QSET", "load", "ONEXPIRE", "drop")
 		c.Do("ADDJOB", "load", "x", "100", "ASYNC", "TTL", "2", "RETRY", "1")
 		reply = c.Do("CLUSTER", "CANSTOP")
 		return reply == "+OK\r\n"

@@ -167,7 +167,6 @@ func TestRefusalNamesTheNodeToForget(t *testing.T) {
 				s.restart(2, "--join", s.nodes[0].Addr)
 				running = s.c
 				awaitCanStop(t, s.c[2])
-				s.c[2].Do("QPURGE", "load") // the jobs of awaitCanStop
 			}
 			jobs := servertest.DecodeJobs(t, s.c[0].Do("GETJOB", "COUNT", strconv.Itoa(shortElements), "FROM", "large"))
 			require.Len(t, jobs, shortElements)

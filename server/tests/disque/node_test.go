@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"net"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"strconv"
 	"strings"
@@ -88,6 +89,10 @@ func (n *node) crashed() bool {
 func (n *node) launch() error {
 	p, err := process.Launch(context.Background(), process.Program{
 		Path: n.program, Args: []string{n.config()}, Dir: n.work, Addr: n.addr(), Serves: ping,
+		Start: func(cmd *exec.Cmd) error {
+			cmd.Env = append(os.Environ(), "DISQO_PROFILE=disque") // Disque itself would refuse the directive
+			return cmd.Start()
+		},
 	})
 	if err != nil {
 		return err

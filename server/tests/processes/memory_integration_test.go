@@ -38,7 +38,7 @@ func TestClientsOfASmallMachine(t *testing.T) {
 		backlog += len(body)
 	}
 	s.eventually("the limit shrinks", func() bool { return c.InfoNumber("maxmemory_clients") < 64<<20 })
-	require.InDelta(t, 25<<20, largestMulti(), 2<<20)
+	require.InDelta(t, 28<<20, largestMulti(), 2<<20)
 	replyBytes := len(c.Do("LRANGE", "list", "0", "-1"))
 	require.Greater(t, replyBytes, backlog)
 
