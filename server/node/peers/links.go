@@ -37,17 +37,6 @@ func (p *Peers) newLinks(o *Options) Links {
 // Link returns the state of the link to a peer.
 func (p *Peers) Link(peer nodeset.Node) replication.LinkState { return p.Links.State(p.Index.ID(peer)) }
 
-// SomeLack reports whether a member has said in its latest hello that it does not know a kind. A feature that needs a kind above
-// wire.CommonKinds must be refused meanwhile.
-func (p *Peers) SomeLack(kind wire.Kind) bool {
-	for number := range p.View().Known.Each {
-		if known := p.Link(number).Kinds; known != 0 && known < uint8(kind) {
-			return true
-		}
-	}
-	return false
-}
-
 // smallFrame is the size in bytes that most messages of Send fit in.
 const smallFrame = 64
 
