@@ -54,6 +54,7 @@ type Absence struct {
 
 	excuses      atomic.Pointer[Excuses]
 	inTransition atomic.Bool
+	reviewed     atomic.Pointer[model.View] // at the last review; stored after inTransition
 	transitions  atomic.Uint64
 
 	mu      sync.Mutex
@@ -86,7 +87,17 @@ func New(n Node, c clock.Clock, w *clock.Waits, p *peers.Peers, rounds *round.Ta
 func (a *Absence) Excuses() *Excuses { return a.excuses.Load() }
 
 // IsInTransition reports whether a peer that does not work will probably be excused or work in a moment.
-func (a *Absence) IsInTransition() bool { return a.inTransition.Load() }
+func (a *Absence) IsInTransition() bool {
+	return !a.endedSinceReview(a.peers.View()).Empty() || a.inTransition.Load()
+}
+
+// endedSinceReview returns the peers whose process has ended since the last review.
+func (a *Absence) endedSinceReview(v *model.View) nodeset.Set {
+	if reviewed := a.reviewed.Load(); reviewed != nil {
+		return v.Ended.Minus(reviewed.Ended)
+	}
+	return nodeset.Set{}
+}
 
 // Transitions returns how many transitions have begun. A quick restart can begin and end during one command.
 func (a *Absence) Transitions() uint64 { return a.transitions.Load() }
@@ -191,6 +202,7 @@ func (a *Absence) forgetAll() {
 	a.own = ownReport{}
 	a.excuses.Store(nil)
 	a.inTransition.Store(false)
+	a.reviewed.Store(nil)
 }
 
 // review brings the states of the peers and the excuses up to date. The caller holds a.mu.
@@ -199,6 +211,7 @@ func (a *Absence) review() {
 	v := a.peers.View()
 	hasLeader := v.Role == model.Follower || v.Role.Decides() // it has gathered the lists of a former one
 	hasFoundAll := hasLeader && !a.node.MayFindJobs()
+	ended := a.endedSinceReview(v)
 	var working nodeset.Set
 	for number := range v.Members().Each {
 		p := a.peerOf(a.peers.Index.ID(number))
@@ -212,6 +225,8 @@ func (a *Absence) review() {
 			p.waitUntil = 0
 			working = working.With(number)
 			a.sendErasures(number, &p.debts)
+		case ended.Has(number): // it will be gone in a moment
+			p.waitUntil = now + transitionWait
 		}
 		p.takenOver = p.isDown && (p.takenOver || hasFoundAll)
 	}
@@ -250,6 +265,7 @@ func (a *Absence) review() {
 	if was := a.inTransition.Swap(inTransition); inTransition && !was {
 		a.transitions.Add(1)
 	}
+	a.reviewed.Store(v)
 }
 
 // works reports whether the process that has made the last report of a peer answers.

@@ -51,6 +51,7 @@ type Node struct {
 	Boot      uint64 // how often it was started
 	Resets    uint64 // how often the links to it were closed and opened again
 	Stopped   bool
+	EndedAt   unit.Millis // when the end of its process closed the links to it; 0: they are open
 	Cut       bool        // the links to it are down, and lose what is on its way
 	Refuses   bool        // its machine refuses connections
 	Waiting   int         // bytes in the outboxes of other nodes for this one
@@ -185,6 +186,9 @@ func (m Links) State(id nodeset.ID) replication.LinkState {
 	o := m.peer(id)
 	if since, broken := m.Cluster.Broken[[2]*Node{m.Node, o}]; broken {
 		return replication.LinkState{Pong: since}
+	}
+	if o.EndedAt != 0 {
+		return replication.LinkState{Pong: o.EndedAt, ClosedAt: o.EndedAt, Boot: o.Boot, Refused: o.Refuses}
 	}
 	return replication.LinkState{
 		Up: !o.Stopped && !o.Cut, Pong: cmp.Or(o.SlowSince, m.Cluster.Now+m.ClockAhead), PingSent: o.SlowSince,
