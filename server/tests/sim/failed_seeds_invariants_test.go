@@ -31,6 +31,8 @@ var failedWithInvariants = []failedGroup{
 	{"a node forgot a move, because it had given an at-most-once job to the leader", Run, []uint64{1799500000000750}},
 	{"the leader heard twice of a NACK at another holder, and ended the next lease", Run, []uint64{1799500000000667}},
 	{"a holder that had missed a death brought back the reason of an earlier expiry", onlyPart((*sim).compareWithNodeDown), []uint64{1799500000000580}},
+	{"the check of TTLs ignored that a kicked job keeps the rest of its seven days", Run, []uint64{36, 45}},
+	{"LLEN did not wait for a node whose process had just ended", Run, []uint64{55, 93}},
 }
 
 func TestFailedSeedsWithInvariants(t *testing.T) {

@@ -119,6 +119,9 @@ func (o observer) Kicks(id jobid.ID) {
 	j.buried = 0
 	j.kickedAt = o.s.now
 	j.renewedTTL = max(j.renewedTTL, o.s.now+max(1, unit.Millis(j.id.TTLMinutes()))*minute)
+	if o.s.mayDieOfExpiry(j, o.s.now) { // a dead job that has outlived its TTL keeps the rest of its seven days
+		j.renewedTTL = max(j.renewedTTL, o.s.now+model.ExpiredKept)
+	}
 	j.faults.note(kicked, o.s.now+newsTime)
 }
 
