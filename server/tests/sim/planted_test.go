@@ -103,7 +103,7 @@ func TestExplain(t *testing.T) {
 	defer planted.Choose(planted.None)
 	for seed := uint64(1); seed < 20; seed++ {
 		o := Options{Seed: seed, Time: plantedTime}
-		if Run(o).Failure == nil {
+		if f := Run(o).Failure; f == nil || f.Kind != "unique" { // the fault can also repeat the run of a schedule
 			continue
 		}
 		var b strings.Builder
