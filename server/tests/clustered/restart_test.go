@@ -1,6 +1,7 @@
 package clustered
 
 import (
+	"fmt"
 	"strings"
 	"testing"
 	"time"
@@ -82,4 +83,40 @@ func TestFullClusterRefuses(t *testing.T) {
 			}
 		}
 	})
+}
+
+// Waiting workers do not get the jobs whose TTL has ended while all nodes were down.
+func TestJobsThatExpiredDuringAnOutageAreDead(t *testing.T) {
+	t.Parallel()
+	for _, size := range []int{1, 3} {
+		servertest.RunVirtual(t, fmt.Sprint(size, " nodes"), func(t *testing.T) {
+			s := cluster(t, size)
+			s.c[0].Do("QSET", "limited", "ACTIVE", "100")
+			var expiring []string
+			for _, c := range s.c {
+				expiring = append(expiring, c.Job("plain", "late", "TTL", "30", "RETRY", "5"), c.Job("limited", "late", "TTL", "30", "RETRY", "5"))
+			}
+			lasting := s.c[0].Job("plain", "in time")
+			for _, p := range s.nodes {
+				p.Kill(t)
+			}
+			time.Sleep(time.Minute)
+			for i := range s.nodes {
+				s.restart(i)
+			}
+
+			require.Equal(t, lasting, s.c[0].GetOne("plain").ID)
+			workers := make([]*servertest.Client, size)
+			for i, p := range s.nodes {
+				workers[i] = p.Dial(t)
+				workers[i].Send(string(servertest.Command("GETJOB", "TIMEOUT", "5000", "FROM", "plain", "limited")))
+			}
+			for _, w := range workers {
+				require.Equal(t, "*-1\r\n", w.Raw())
+			}
+			for _, id := range expiring {
+				require.Equal(t, size, s.countStates(id, "dead"))
+			}
+		})
+	}
 }

@@ -85,8 +85,26 @@ func (s *Shard) keepExpired(now unit.Millis, h jobid.Handle, fx *model.Effects) 
 }
 
 func (s *Shard) extendTTL(h jobid.Handle, until unit.Millis, fx *model.Effects) {
-	s.Queues.Reschedule(h, func() { s.Table.Slot(h).ExpireAt(min(until, model.MaxTime-1)) })
+	s.moveExpiry(h, min(until, model.MaxTime-1))
 	s.Table.JournalJob(h, fx)
+}
+
+// moveExpiry sets the end of a job's TTL.
+func (s *Shard) moveExpiry(h jobid.Handle, at unit.Millis) {
+	s.Queues.Reschedule(h, func() { s.Table.Slot(h).ExpireAt(at) })
+	if c := s.Table.Copies(h); c != nil {
+		c.EndWait(table.WaitsToExpire)
+	}
+}
+
+// expiresInstead is called when no other holder has objected to queueing a job. If it has only waited for that, it expires now.
+func (s *Shard) expiresInstead(now unit.Millis, h jobid.Handle) bool {
+	c := s.Table.Copies(h)
+	if c == nil || !c.Waits(table.WaitsToExpire) {
+		return false
+	}
+	s.Queues.Reschedule(h, func() { s.Table.Slot(h).ExpireAt(now) })
+	return true
 }
 
 // diedOfExpiry reports whether a job was counted when ONEXPIRE dead kept it.

@@ -76,7 +76,7 @@ func (s *Shard) prolong(h jobid.Handle, until unit.Millis) bool {
 	if until <= j.Expires() {
 		return false
 	}
-	s.Queues.Reschedule(h, func() { j.ExpireAt(until) })
+	s.moveExpiry(h, until)
 	return true
 }
 

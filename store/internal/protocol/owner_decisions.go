@@ -105,9 +105,13 @@ func (s *Shard) act(now unit.Millis, h jobid.Handle, do *ownership.Action, a *an
 	case ownership.LogAttributes:
 		s.journalLocation(h, fx)
 	case ownership.Queue:
-		s.enqueue(now, h, j, ownership.ByTakeover, fx)
+		if !s.expiresInstead(now, h) {
+			s.enqueue(now, h, j, ownership.ByTakeover, fx)
+		}
 	case ownership.FallDue:
-		s.timeIsUp(now, h, j, fx)
+		if !s.expiresInstead(now, h) {
+			s.timeIsUp(now, h, j, fx)
+		}
 	case ownership.FallDueInPause:
 		s.fallDueInPause(now, h, j, fx)
 	case ownership.DisownLease:

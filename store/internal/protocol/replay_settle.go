@@ -46,9 +46,13 @@ func (s *Shard) settleJob(now unit.Millis, h jobid.Handle, trust model.Trust, fx
 	if !alone { // the others may know that it is done or dead
 		earliestDeath += ownership.RejoinTime
 	}
+	overdue := j.Expires() <= now
 	if j.Expires() <= earliestDeath && s.outlivesDowntime(now, h, j, alone) {
-		s.Queues.Reschedule(h, func() { j.ExpireAt(earliestDeath) })
-	} else if j.Expires() <= now {
+		s.moveExpiry(h, earliestDeath)
+		if overdue && !alone {
+			s.Table.Copies(h).BeginWait(table.WaitsToExpire)
+		}
+	} else if overdue {
 		s.settleExpired(now, h, alone, fx, sum)
 		return
 	}
@@ -63,7 +67,7 @@ func (s *Shard) settleJob(now unit.Millis, h jobid.Handle, trust model.Trust, fx
 	switch {
 	case dead:
 		s.Queues.MarkDead(now, h)
-	case enqueue:
+	case enqueue && !overdue:
 		s.Queues.PutInQueue(now, h, j)
 		if logged.State() == jobstate.Queued && alone { // it has waited all the time; see inStateSince
 			s.Queues.Reschedule(h, func() { j.Backdate(logged.Due() - j.RetryMillis()) })

@@ -72,6 +72,7 @@ const (
 	WaitsAfterRelease                  // acknowledged: its removal was withheld, and its timer has not run since Release
 	WaitsWithheld                      // acknowledged, while the AOF is read: its removal was withheld
 	WaitsForStart                      // in WaitRepl: it had its copies while View.Starting was set
+	WaitsToExpire                      // any: its TTL ended while this node was down, and the other holders may know better
 )
 
 // FlagsUnsettled has the flags which say that a job is being copied or handed over.
