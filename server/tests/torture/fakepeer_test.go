@@ -36,6 +36,7 @@ type fakePeer struct {
 
 func newFakePeer(t *testing.T, directives ...string) *fakePeer {
 	t.Helper()
+	directives = append(directives, "--command-scope", "node") // the fake peer answers no questions
 	a, b := twoBrokers(t, append(directives, "--cluster-node-timeout", "60000")...)
 	l := &fakePeer{p: a, c: a.Dial(t), bus: busAddr(t, a), messages: map[wire.Kind][][]byte{}}
 	at := busAddr(t, b)
