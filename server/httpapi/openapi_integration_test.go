@@ -296,6 +296,7 @@ func clusterAnswers(k *contract) {
 	a.c.ConfigSet("command-scope", "node") // only the view of one node has the state acked
 	holder.c.ConfigSet("command-scope", "node")
 	copied := holder.add("copied", "replicate=3&sync=3", "x")
+	missing := k.at(nodes[2]).add("far", "replicate=1", "x") // makes the answers about its queue incomplete
 	nodes[2].Kill(k.t)
 	nodes[1].Dial(k.t).Send("ADDJOB waiting x 60000 REPLICATE 3 SYNC 3\r\n")
 	holder.await("searchJobs", "", "state:wait-repl")
@@ -307,6 +308,7 @@ func clusterAnswers(k *contract) {
 	a.call(503, "checkStop", "", "", nil)
 	a.readAll("far")
 	a.call(200, "getJob", id, "cluster=true", nil)
+	a.call(503, "getJob", missing, "cluster=true", nil)
 	a.call(200, "kickJobs", "", "", ids(unknownID))
 	a.call(200, "kickQueue", "far", "cluster=true", nil)
 	a.c.ConfigSet("command-scope", "cluster")
