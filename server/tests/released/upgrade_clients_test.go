@@ -34,7 +34,7 @@ func (c *upgradeClient) connect() bool {
 	if c.conn != nil {
 		return true
 	}
-	conn, err := redis.Dial("tcp", c.addrs[c.node], redis.DialConnectTimeout(upgradeReply), redis.DialReadTimeout(upgradeReply))
+	conn, err := redis.Dial("tcp", c.addr(), redis.DialConnectTimeout(upgradeReply), redis.DialReadTimeout(upgradeReply))
 	if err != nil {
 		c.node = (c.node + 1) % len(c.addrs)
 		return false
@@ -42,6 +42,9 @@ func (c *upgradeClient) connect() bool {
 	c.conn = conn
 	return true
 }
+
+// addr returns the address of the node that gets the next command.
+func (c *upgradeClient) addr() string { return c.addrs[c.node] }
 
 // do sends a command over the connection.
 func (c *upgradeClient) do(command string, args ...any) (any, error) {
@@ -78,6 +81,7 @@ type load struct {
 	name                 string
 	queues               []string // no node may have a job of these when all are done
 	check                *torture.Checker
+	history              history
 	producers, consumers []work
 }
 
@@ -114,18 +118,21 @@ func (l *load) produce(c *upgradeClient, queue string) {
 		options = append(options, "DELAY", delay)
 		due = due.Add(time.Duration(delay) * time.Second)
 	}
-	if id, err := c.addJob(queue, fmt.Sprint(n, " ", due.UnixMilli()), options...); err == nil {
+	if id, err := l.addJob(c, n, queue, fmt.Sprint(n, " ", due.UnixMilli()), options...); err == nil {
 		l.check.Added(n, id)
 	}
 }
 
-func (c *upgradeClient) addJob(queue, body string, options ...any) (id string, err error) {
-	return redis.String(c.do("ADDJOB", append([]any{queue, body, upgradeReply.Milliseconds() / 2}, options...)...))
+func (l *load) addJob(c *upgradeClient, n uint64, queue, body string, options ...any) (id string, err error) {
+	node := c.addr()
+	id, err = redis.String(c.do("ADDJOB", append([]any{queue, body, upgradeReply.Milliseconds() / 2}, options...)...))
+	l.history.note(n, node, "ADDJOB", id, err)
+	return id, err
 }
 
 // consume fetches jobs with these last arguments of GETJOB, and acknowledges them, with their tokens if they have any.
 func (l *load) consume(ctx context.Context, c *upgradeClient, args ...any) {
-	from := c.conn
+	from, node := c.conn, c.addr()
 	asked := l.check.Asked()
 	jobs, _ := redis.Values(c.do("GETJOB", append([]any{"TIMEOUT", upgradeGetFor, "COUNT", upgradeCount}, args...)...)) // none after an error
 	for _, job := range jobs {
@@ -139,6 +146,7 @@ func (l *load) consume(ctx context.Context, c *upgradeClient, args ...any) {
 		var n uint64
 		var due int64
 		_, err := fmt.Sscan(body, &n, &due)
+		l.history.note(n, node, "GETJOB", delivery, nil)
 		if early := due - time.Now().UnixMilli(); err != nil || early > upgradeRounding {
 			l.check.Unexpected(id, fmt.Sprintf("has the body %q and came %d ms too early", body, early))
 		} else if l.check.Delivered(asked, n, id) {
@@ -151,8 +159,10 @@ func (l *load) consume(ctx context.Context, c *upgradeClient, args ...any) {
 func (l *load) acknowledge(ctx context.Context, c *upgradeClient, from redis.Conn, n uint64, id string) {
 	l.check.Acking(n)
 	for c.await(ctx) {
-		at := c.conn
-		if done, err := redis.Int(c.do("ACKJOB", id)); err == nil {
+		at, node := c.conn, c.addr()
+		done, err := redis.Int(c.do("ACKJOB", id))
+		l.history.note(n, node, "ACKJOB "+id, done, err)
+		if err == nil {
 			l.check.Acked(n, done == 1 || at != from)
 			return
 		}

@@ -104,7 +104,7 @@ func (l *load) addTwice(ctx context.Context, c *upgradeClient) {
 	n := l.check.Send(false)
 	first := ""
 	for c.await(ctx) {
-		id, err := c.addJob(keyedQueue, fmt.Sprint(n, " 0"), "RETRY", upgradeRetry, "UNIQUE", n, "FOR", 3600)
+		id, err := l.addJob(c, n, keyedQueue, fmt.Sprint(n, " 0"), "RETRY", upgradeRetry, "UNIQUE", n, "FOR", 3600)
 		switch {
 		case err != nil:
 		case first == "":

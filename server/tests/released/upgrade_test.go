@@ -108,7 +108,7 @@ func (u *upgrade) checkLoads(t *testing.T, step string) {
 	t.Helper()
 	for _, l := range u.loads {
 		v := l.check.Verdict(true)
-		require.Zero(t, v.Lost.Count+v.Unexpected.Count+v.Undone.Count+v.Twice.Count+v.Duplicates, "%s: %s", step, l.name)
+		require.Zero(t, v.Lost.Count+v.Unexpected.Count+v.Undone.Count+v.Twice.Count+v.Duplicates, "%s: %s\n%s", step, l.name, l.history.ofFaults(v))
 	}
 }
 
