@@ -131,7 +131,9 @@ func (r *Round) isIdle() bool { return r.failed || r.wait.Over() }
 
 // sendGather sends a message to peers, if j is not nil after all that waits for the AOF.
 func (l *Leader) sendGather(to nodeset.Set, m *wire.Gather, j *shards.Journal) {
-	l.peers.Send(to, wire.KindGather, m.Append, j.WhenSafe())
+	for peer := range to.Each {
+		l.peers.Send(nodeset.Of(peer), wire.KindGather, m.Append, j.WhenSafe(peer))
+	}
 }
 
 // ReceiveGather handles a question or an answer.

@@ -257,5 +257,5 @@ func (cs *Calls) meetHolder(from nodeset.Node, jobs []wire.Target) {
 
 // postCommand sends a request or its answer, and reports whether the link has taken it. j is the AOF that must be safe first, or nil.
 func (cs *Calls) postCommand(to nodeset.Node, encode func([]byte) []byte, j *shards.Journal) bool {
-	return cs.peers.Send(nodeset.Of(to), wire.KindCommand, encode, j.WhenSafe())
+	return cs.peers.Send(nodeset.Of(to), wire.KindCommand, encode, j.WhenSafe(to))
 }

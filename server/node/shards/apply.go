@@ -329,12 +329,13 @@ func (ss *Shards) finish(sh *Shard) (nextTimer unit.Millis) {
 func (ss *Shards) logAndPost(fx *model.Effects, frame *[]byte, j *Journal, need Reservation) AOFPos {
 	awaited := false
 	logged := AOFPos{}
+	sole := fx.Journal.Sole
 	if j != nil {
 		awaited = fx.Journal.Awaited
 		logged = j.append(&fx.Journal, need)
 	}
 	if len(fx.Outbox.Mail) > 0 {
-		ss.post(&fx.Outbox, frame, j)
+		ss.post(&fx.Outbox, frame, j, sole)
 	}
 	if !awaited {
 		return AOFPos{}

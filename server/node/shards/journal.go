@@ -2,12 +2,14 @@ package shards
 
 import (
 	"errors"
+	"sync"
 	"sync/atomic"
 	"time"
 
 	"github.com/disqo/disqo/aof"
 	"github.com/disqo/disqo/replication"
 	"github.com/disqo/disqo/store/model"
+	"github.com/disqo/disqo/store/nodeset"
 	"github.com/disqo/disqo/store/record"
 	"github.com/disqo/disqo/store/wire"
 )
@@ -20,7 +22,8 @@ type Journal struct {
 	Renewing     atomic.Bool // it replaces an AOF whose files were changed, and is not complete yet
 	Renewal      Renewal
 
-	sole atomic.Uint64 // the aof.Pos after the latest change that is model.Journal.Sole
+	sole    solePos
+	waiters sync.Map // an *aofWaiter for each nodeset.Node
 }
 
 // Renewal writes an AOF again if another program has changed its files.
@@ -163,23 +166,27 @@ func (j *Journal) append(records *model.Journal, need Reservation) AOFPos {
 		j.unreserve(need)
 		if records.Sole {
 			records.Sole = false
-			j.noteSole(j.Log.End())
+			j.sole.raise(j.Log.End())
 		}
 		return AOFPos{}
 	}
 	end := j.Log.Append(records.Buf, records.Ends, need.Bytes)
 	if records.Sole {
-		j.noteSole(end)
+		j.sole.raise(end)
 	}
 	records.Reset()
 	return AOFPos{journal: j, end: end}
 }
 
-// noteSole makes the messages that wait for the AOF also secure the records before a position.
-func (j *Journal) noteSole(end aof.Pos) {
+// solePos is the position after the latest of some changes that are model.Journal.Sole.
+type solePos struct{ end atomic.Uint64 }
+
+func (p *solePos) load() aof.Pos { return aof.Pos(p.end.Load()) }
+
+func (p *solePos) raise(end aof.Pos) {
 	for {
-		known := j.sole.Load()
-		if known >= uint64(end) || j.sole.CompareAndSwap(known, uint64(end)) {
+		known := p.end.Load()
+		if known >= uint64(end) || p.end.CompareAndSwap(known, uint64(end)) {
 			return
 		}
 	}
@@ -188,7 +195,7 @@ func (j *Journal) noteSole(end aof.Pos) {
 // AwaitsSole reports whether a job that the store has confirmed with a single copy may not be on the disk yet.
 func (ss *Shards) AwaitsSole() bool {
 	j := ss.journal.Load()
-	return j != nil && !j.Log.IsSynced(aof.Pos(j.sole.Load()))
+	return j != nil && !j.Log.IsSynced(j.sole.load())
 }
 
 // Logged returns the position after everything that is in the AOF now.
@@ -199,22 +206,37 @@ func (ss *Shards) Logged() AOFPos {
 	return AOFPos{}
 }
 
-// aofWaiter delays messages until the records that they depend on are safe. It waits for everything that is in the AOF
-// when Wait is called. So one call is enough for many messages, also if shards have posted them in another order than
-// the AOF has.
-type aofWaiter struct{ journal *Journal }
-
-// Wait implements replication.LogWait.
-func (w aofWaiter) Wait() error {
-	return w.journal.commit(w.journal.Log.End(), aof.Pos(w.journal.sole.Load()))
+// aofWaiter delays the messages for one peer until the records that they depend on are safe. It waits for everything that
+// is in the AOF when Wait is called. So one call is enough for many messages, also if shards have posted them in another
+// order than the AOF has.
+//
+// It waits for the disk only if that peer relies on a single copy here. Other peers must hear of acknowledgements meanwhile, or
+// they would take finished jobs over.
+type aofWaiter struct {
+	journal *Journal
+	sole    solePos
 }
 
-// WhenSafe returns what delays a message until the records so far are safe. It returns nil if j is nil.
-func (j *Journal) WhenSafe() replication.LogWait {
+// Wait implements replication.LogWait.
+func (w *aofWaiter) Wait() error {
+	return w.journal.commit(w.journal.Log.End(), w.sole.load())
+}
+
+// waiterFor returns the aofWaiter of a peer.
+func (j *Journal) waiterFor(peer nodeset.Node) *aofWaiter {
+	w, known := j.waiters.Load(peer)
+	if !known {
+		w, _ = j.waiters.LoadOrStore(peer, &aofWaiter{journal: j})
+	}
+	return w.(*aofWaiter)
+}
+
+// WhenSafe returns what delays a message for a peer until the records so far are safe. It returns nil if j is nil.
+func (j *Journal) WhenSafe(peer nodeset.Node) replication.LogWait {
 	if j == nil {
 		return nil
 	}
-	return aofWaiter{j}
+	return j.waiterFor(peer)
 }
 
 // ScheduleSize returns what the records of a schedule take in the AOF besides ChangeSize, in bytes.

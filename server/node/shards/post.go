@@ -70,8 +70,8 @@ func (b *bundler) post(p *peerBundle) {
 const maxKeptFrame = 64 << 10
 
 // post puts the messages of a change into the outboxes of the peers. j is the AOF that has the records of the change,
-// or nil. frame is a buffer.
-func (ss *Shards) post(out *model.Outbox, frame *[]byte, j *Journal) {
+// or nil. frame is a buffer. sole is model.Journal.Sole of the change.
+func (ss *Shards) post(out *model.Outbox, frame *[]byte, j *Journal, sole bool) {
 	if ss.peers.Links == nil {
 		out.Reset()
 		return
@@ -84,11 +84,8 @@ func (ss *Shards) post(out *model.Outbox, frame *[]byte, j *Journal) {
 		payload := out.Buf[from:mail.End]
 		from = mail.End
 		*frame = (*frame)[:0]
-		var wait replication.LogWait
-		if mail.Safe && j != nil && !planted.Is(planted.GotJobBeforeLog) {
-			wait = aofWaiter{j}
-		}
-		batched := endsJob(mail.Kind.Bare())
+		waits := mail.Safe && j != nil && !planted.Is(planted.GotJobBeforeLog)
+		ends := endsJob(mail.Kind.Bare())
 		mail.To.Each(func(number nodeset.Node) bool {
 			if bundled && bundles.add(number, mail, payload) {
 				return true
@@ -97,7 +94,15 @@ func (ss *Shards) post(out *model.Outbox, frame *[]byte, j *Journal) {
 				*frame = append(replication.BeginFrame(*frame, byte(mail.Kind)), payload...)
 				replication.EndFrame(*frame, 0)
 			}
-			if id := ss.peers.Index.ID(number); batched {
+			var wait replication.LogWait
+			if waits {
+				w := j.waiterFor(number)
+				if sole && !ends {
+					w.sole.raise(j.sole.load())
+				}
+				wait = w
+			}
+			if id := ss.peers.Index.ID(number); ends {
 				ss.peers.Links.PostBatched(id, *frame, wait)
 			} else {
 				ss.peers.Links.Post(id, *frame, wait)

@@ -1,6 +1,7 @@
 package clustered
 
 import (
+	"slices"
 	"strings"
 	"sync"
 	"testing"
@@ -171,5 +172,25 @@ func TestJobThatIsPassedOnWaitsForTheSyncOfItsHolder(t *testing.T) {
 		s := onSlowDisks(t, 2)
 		s.c[0].Expect("OK", "CLUSTER LEAVING yes")
 		s.requireWaits(t, s.c[0], "ADDJOB q x 0 REPLICATE 1", 1)
+	})
+}
+
+// A holder that missed the acknowledgement would take the job over, for example when a node stops.
+func TestAcknowledgementsPassTheSyncForAnotherPeer(t *testing.T) {
+	servertest.Virtual(t, func(t *testing.T) {
+		s := onSlowDisks(t, 3)
+		s.c[0].Expect("OK", "CLUSTER LEAVING yes")
+		servertest.Until(t, "the leaving is known", 5*time.Second, func() bool {
+			return slices.ContainsFunc(s.c[1].Rows(), func(r servertest.Row) bool { return r.Is("leaving") })
+		})
+		id := s.c[1].Job("q", "x", "REPLICATE", "2")
+		knows := func(node int) bool { return strings.Contains(s.c[node].Do("JSCAN", "BUSYLOOP", "LOCAL"), id) }
+		require.True(t, knows(2))
+
+		s.holdSyncs(t, 1, 2)
+		s.c[0].Send("ADDJOB single x 0 REPLICATE 1\r\n")
+		s.c[0].Silent(10 * time.Millisecond)
+		s.c[1].Expect("1", "ACKJOB "+id)
+		servertest.Until(t, "both holders forget the job", 200*time.Millisecond, func() bool { return !knows(1) && !knows(2) })
 	})
 }

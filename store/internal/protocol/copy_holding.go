@@ -80,9 +80,6 @@ func (s *Shard) takeCopy(now unit.Millis, from nodeset.Node, m *wire.Copy, fx *m
 			s.Table.Copies(h).BecomeProvisional()
 		}
 		s.Table.JournalJob(h, fx)
-		if !m.Holders.Has(from) || m.Job.Repl == 1 { // the sender keeps no copy, or is about to drop it
-			s.confirmSole(fx)
-		}
 		s.checkOwner(now, h)
 	} else {
 		if s.Table.Slot(h).State() == jobstate.Acked {
@@ -100,6 +97,9 @@ func (s *Shard) takeCopy(now unit.Millis, from nodeset.Node, m *wire.Copy, fx *m
 		if j := s.Table.Slot(h); j.State() == jobstate.Queued && j.Retry() > 0 { // the sender may not know, and have it in its queue too
 			s.sendQueued(h, nodeset.Of(from), causedByNode, fx)
 		}
+	}
+	if !m.Holders.Has(from) || m.Job.Repl == 1 { // the sender keeps no copy, or is about to drop it
+		s.confirmSole(fx)
 	}
 	s.sendAfterAOF(nodeset.Of(from), s.reused.GotJob(wire.GotJob{ID: m.ID}), fx)
 	return nil
