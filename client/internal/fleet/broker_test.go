@@ -20,7 +20,8 @@ import (
 // A node is a broker process that can be restarted at its address.
 type node struct {
 	*servertest.Process
-	args []string
+	args     []string
+	security *process.Security
 }
 
 var usedPorts sync.Map
@@ -36,8 +37,14 @@ func newPort() int {
 }
 
 func startNode(t *testing.T, directives ...string) *node {
-	usual := process.Flags("127.0.0.1", newPort(), t.TempDir())
-	n := &node{args: slices.Concat(usual, strings.Fields(*extraDirectives), directives)}
+	return startSecuredNode(t, servertest.SecureIfAsked(t), directives...)
+}
+
+// startSecuredNode is like startNode. security may be nil.
+func startSecuredNode(t *testing.T, security *process.Security, directives ...string) *node {
+	port := newPort()
+	usual := process.Flags("127.0.0.1", port, t.TempDir(), security.Flags(port)...)
+	n := &node{args: slices.Concat(usual, strings.Fields(*extraDirectives), directives), security: security}
 	n.start(t)
 	return n
 }
@@ -49,6 +56,7 @@ func (n *node) start(t *testing.T) {
 		path = servertest.Binary(t)
 	}
 	n.Process = servertest.Spawn(t, process.Program{Path: path, Args: n.args})
+	n.Security = n.security
 	ctx, cancel := context.WithTimeout(t.Context(), *testTimeout)
 	defer cancel()
 	require.NoError(t, n.WaitAddr(ctx))
@@ -67,13 +75,14 @@ func (n *node) freeze(t *testing.T) {
 // startCluster returns three nodes. The first is the leader.
 func startCluster(t *testing.T, directives ...string) []*node {
 	var nodes []*node
-	var addrs []string
+	var processes []*servertest.Process
+	security := servertest.SecureIfAsked(t)
 	for range 3 {
-		n := startNode(t, append([]string{"--cluster-node-timeout", "4000"}, directives...)...)
+		n := startSecuredNode(t, security, append([]string{"--cluster-node-timeout", "4000"}, directives...)...)
 		nodes = append(nodes, n)
-		addrs = append(addrs, n.Addr)
+		processes = append(processes, n.Process)
 	}
-	servertest.JoinAt(t, addrs...)
+	servertest.JoinProcesses(t, processes...)
 	leader := slices.Index(nodes, awaitLeader(t, nodes...))
 	nodes[0], nodes[leader] = nodes[leader], nodes[0]
 	return nodes

@@ -32,7 +32,7 @@ func TestFleet(t *testing.T) {
 		for range workers {
 			a.work()
 		}
-		a.awaitWorkers()
+		a.awaitWorkers(nodes[0])
 	})
 	s.addJobs(0, *jobs/2, nodes)
 	nodes[0].Kill(t)
@@ -58,9 +58,9 @@ func TestFleet(t *testing.T) {
 	})
 }
 
-// awaitWorkers waits until all workers ask for jobs, and so have their signal handlers.
-func (a *app) awaitWorkers() {
-	clients := servertest.Dial(a.t, a.Nodes[0])
+// awaitWorkers waits until all workers ask their first node for jobs, and so have their signal handlers.
+func (a *app) awaitWorkers(at *node) {
+	clients := at.Dial(a.t)
 	for _, w := range a.workers {
 		name := regexp.MustCompile(fmt.Sprintf(` name=\S*\b%d\b`, w.PID()))
 		until(a.t, "the worker has connected", func() bool { return name.MatchString(clients.Do("CLIENT", "LIST")) })

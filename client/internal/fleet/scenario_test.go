@@ -37,6 +37,11 @@ func newScenario(t *testing.T, names []string, nodes ...*node) *scenario {
 		for _, n := range nodes {
 			a.Nodes = append(a.Nodes, n.Addr)
 		}
+		if security := a.observed.security; security != nil {
+			a.CA = security.CertFile
+			a.User = process.AppUser
+			a.Password = security.AppPassword
+		}
 		require.NoError(t, os.WriteFile(filepath.Join(a.dir, "notes"), nil, 0o600))
 		s.apps = append(s.apps, a)
 	}

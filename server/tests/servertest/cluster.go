@@ -113,14 +113,29 @@ func JoinAt(t testing.TB, addrs ...string) {
 	clients := make([]*Client, len(addrs))
 	for i, addr := range addrs {
 		clients[i] = Dial(t, addr)
-		defer func() { _ = clients[i].Conn.Close() }()
 	}
+	joinAndClose(t, clients)
+}
+
+// JoinProcesses is like Join, but takes processes.
+func JoinProcesses(t testing.TB, nodes ...*Process) {
+	t.Helper()
+	clients := make([]*Client, len(nodes))
+	for i, p := range nodes {
+		clients[i] = p.Dial(t)
+	}
+	joinAndClose(t, clients)
+}
+
+func joinAndClose(t testing.TB, clients []*Client) {
+	t.Helper()
 	for _, c := range clients[1:] {
 		clients[0].Meet(c)
 	}
 	Whole(t, clients...)
 	for _, c := range clients { // a node saves its peers in the background, and the test may kill it at once
 		require.Equal(t, "+OK\r\n", c.Do("CLUSTER", "SAVECONFIG"))
+		_ = c.Conn.Close()
 	}
 }
 

@@ -10,13 +10,15 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/disqo/disqo/server/resp/respconn"
 	"github.com/disqo/disqo/server/tests/process"
 )
 
 // Process is a broker in its own process, which ends with the test.
 type Process struct {
 	*process.Process
-	Dir string
+	Dir      string
+	Security *process.Security // for Dial; nil if the broker has none
 }
 
 // Exec starts a broker process on a free port of 127.0.0.1 and waits until it serves clients. When the test ends, the
@@ -118,10 +120,14 @@ func (p *Process) Resident(t testing.TB) int64 {
 	return size
 }
 
-// Dial connects a client.
+// Dial connects a client. With Security, it is logged in as the administrator.
 func (p *Process) Dial(t testing.TB) *Client {
 	t.Helper()
-	return Dial(t, p.Addr)
+	plain, err := respconn.Dial(context.Background(), p.Addr, Timeout) // the test's context has ended during its clean-up
+	require.NoError(t, err)
+	c, err := p.Security.LogIn(plain)
+	require.NoError(t, err)
+	return newClient(t, c)
 }
 
 // ExecFile starts a broker with a configuration file. dir is its data directory.
