@@ -89,7 +89,7 @@ func New(o Options) (*Cluster, error) {
 	o.Network = network.OrSystem(o.Network)
 	c := &Cluster{
 		o: o, log: o.Log, lines: admission.NewLines(o.Log), id: o.Identity.ID(), leaving: o.Identity.Leaving(), epoch: time.Now().UnixMilli(),
-		maintainNow: make(chan struct{}, 1), joinNow: make(chan struct{}, 1), saveNow: make(chan struct{}, 1), inbox: make(chan message, inboxMax),
+		maintainNow: make(chan struct{}, 1), joinNow: make(chan struct{}, 1), saveNow: o.Identity.unsaved, inbox: make(chan message, inboxMax),
 		peers: peerTable{}, handshakes: map[string]*handshake{}, encrypted: map[*encryptedLink]struct{}{},
 		savedAddress: o.Identity.bus(), twinHints: make(chan netip.AddrPort, 1), absent: map[string]bool{}, started: time.Now(),
 		rejectedBy: map[netip.AddrPort]bool{},

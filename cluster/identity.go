@@ -36,6 +36,7 @@ type Identity struct {
 	lock    io.Closer
 	created bool                   // there was no file
 	voters  atomic.Pointer[string] // not under mu, which is held while the disk is written
+	unsaved chan struct{}          // wakes Cluster.saveLoop
 
 	mu     sync.Mutex
 	self   Member
@@ -58,7 +59,7 @@ func OpenIdentity(path string) (*Identity, error) {
 	case err != nil:
 		return nil, fmt.Errorf("%s: %w", path, err)
 	}
-	i := &Identity{path: path, lock: lock}
+	i := &Identity{path: path, lock: lock, unsaved: make(chan struct{}, 1)}
 	if err := i.load(); err != nil {
 		_ = lock.Close()
 		return nil, fmt.Errorf("%s: %w", path, err)

@@ -57,7 +57,7 @@ func (s *simCluster) add() *Cluster {
 	}
 	h := s.net.Host(at(i).Addr())
 	o := Options{
-		Identity: &Identity{path: filepath.Join(s.dir, fmt.Sprint(i)), self: Member{ID: newID(), Self: true}},
+		Identity: &Identity{path: filepath.Join(s.dir, fmt.Sprint(i)), self: Member{ID: newID(), Self: true}, unsaved: make(chan struct{}, 1)},
 		Network:  h, BusPort: scalePort, Advertise: at(i).Addr().String(), ClientPort: 7711, Secret: "secret", Name: "scale",
 		NodeTimeout: func() time.Duration { return scaleTimeout },
 		Log:         slog.New(slog.NewTextHandler(&s.log, &slog.HandlerOptions{Level: slog.LevelWarn})),

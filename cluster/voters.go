@@ -11,8 +11,9 @@ func (i *Identity) Voters() string {
 	return ""
 }
 
-// SetVoters saves a line of text in nodes.conf, in the background.
-func (c *Cluster) SetVoters(voters string) {
-	c.o.Identity.voters.Store(&voters)
-	signal(c.saveNow)
+// SetVoters saves a line of text in nodes.conf. It does not block: a running Cluster writes the file in the background, and Save does
+// so before there is one.
+func (i *Identity) SetVoters(voters string) {
+	i.voters.Store(&voters)
+	signal(i.unsaved)
 }

@@ -122,7 +122,8 @@ func LinkTLS(cfg *config.Config, log *slog.Logger) (func() *tls.Config, error) {
 	}, nil
 }
 
-// bus returns the functions that the node uses to reach other nodes. The node uses them only after OpenBus.
+// bus returns the functions that the node uses to reach other nodes. Those that need b.Cluster concern a peer, and the node has none
+// before OpenBus.
 func (b *Broker) bus(cfg *config.Config) *peers.Bus {
 	return &peers.Bus{
 		Name:             cfg.ClusterName,
@@ -132,7 +133,7 @@ func (b *Broker) bus(cfg *config.Config) *peers.Bus {
 		Probe:            func(id string, answered func()) { b.Cluster.Probe(id, answered) },
 		RequiresMajority: cfg.ClusterRequireMajority,
 		Voters:           b.Identity.Voters(),
-		SaveVoters:       func(voters string) { b.Cluster.SetVoters(voters) },
+		SaveVoters:       b.Identity.SetVoters,
 		Heard:            func(id, host string, port, busPort int) { b.Cluster.UpdateAddress(id, host, port, busPort) },
 		Greeted:          func(id string, outdated bool) { b.Cluster.NoteVersion(id, outdated) },
 		Published:        func(channel, message []byte) { b.PublishHere(channel, message) },

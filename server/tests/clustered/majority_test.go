@@ -2,6 +2,8 @@ package clustered
 
 import (
 	"fmt"
+	"os"
+	"path/filepath"
 	"strings"
 	"testing"
 
@@ -114,5 +116,54 @@ func TestRestartedSurvivorTakesOverItsCopies(t *testing.T) {
 		survivor := start(dir).Dial(t)
 		s.eventually("the owner counts as lost", func() bool { return survivor.Do("CLUSTER", "RECOVER") == "+OK\r\n" })
 		require.Contains(t, survivor.Do("GETJOB", "TIMEOUT", "10000", "FROM", "q"), id)
+	})
+}
+
+// The nodes restart one by one without the rule, and later with it. The voters of the first time must not return, because the members
+// have changed meanwhile.
+func TestMajorityRuleIsSwitchedOffAndOnAgain(t *testing.T) {
+	servertest.Virtual(t, func(t *testing.T) {
+		nodes := servertest.Cluster(t, 3, "--appendonly", "yes", "--cluster-require-majority", "yes")
+		s := connect(t, nodes)
+		s.waitVoters(3, 0, 1, 2)
+		var jobs []string
+		roll := func(rule string) {
+			for i := range nodes {
+				nodes[i].Stop(t)
+				nodes[i] = nodes[i].Restart(t, "--cluster-require-majority", rule)
+				s = connect(t, nodes)
+				servertest.Whole(t, s.c...)
+				for _, c := range s.c {
+					c.AwaitHealth("ok")
+				}
+				s.leader()
+				for _, c := range s.c {
+					jobs = append(jobs, c.Job("q", "body", "UNIQUE", fmt.Sprint(len(jobs))))
+				}
+			}
+		}
+		roll("no")
+		for _, n := range nodes {
+			saved, err := os.ReadFile(filepath.Join(n.Dir, "nodes.conf"))
+			require.NoError(t, err)
+			require.NotContains(t, string(saved), "voters")
+		}
+		for _, i := range []int{1, 2} {
+			old := nodes[i]
+			nodes[i] = servertest.Start(t, "--appendonly", "yes")
+			servertest.Join(t, append(nodes, old)...)
+			old.Stop(t)
+			s.c[0].Expect("OK", "CLUSTER FORGET "+s.ids[i])
+			s = connect(t, nodes)
+			servertest.Whole(t, s.c...)
+		}
+		roll("yes")
+		s.waitVoters(3, 0, 1, 2)
+		for _, id := range jobs {
+			require.NotZero(t, s.copies(id))
+		}
+		nodes[1].Stop(t)
+		nodes[2].Stop(t)
+		s.eventually("the last node stops working", nodes[0].Broker.Node.Peers.LacksMajority)
 	})
 }
