@@ -87,9 +87,6 @@ func (c *Client) addPart(ctx context.Context, b *batch) error {
 // send makes one round trip. The jobs that the node has neither added nor refused stay in b.left, and the error says why.
 func (b *batch) send(ctx context.Context, n *node) (lost error) {
 	replies := b.run(ctx, n)
-	if err := replies[0].Err(); err != nil && handshakeOf(ctx).pending.Load() {
-		return err
-	}
 	var open []int
 	for k, i := range b.left {
 		job := &b.jobs[i]
@@ -98,9 +95,6 @@ func (b *batch) send(ctx context.Context, n *node) (lost error) {
 			job.id = id
 			job.doubtful = false
 			continue
-		}
-		if b.persistent {
-			err = passing(err)
 		}
 		problem := classify(err)
 		job.doubtful = job.doubtful || problem.mayHaveRun()
@@ -126,7 +120,7 @@ func (b *batch) run(ctx context.Context, n *node) (replies []*redis.Cmd) {
 	for _, i := range b.left {
 		replies = append(replies, redis.NewCmd(ctx, b.jobs[i].command...))
 	}
-	n.pipeline(ctx, replies)
+	n.redis.pipeline(ctx, replies, nil)
 	return replies
 }
 
@@ -143,7 +137,7 @@ func (b *batch) failure(jobs []sentJob, lost error) (err error) {
 	if doubtful && !errors.Is(err, ErrUnanswered) {
 		err = errors.Join(ErrUnanswered, err)
 	}
-	if full := needsRoom(err) || hasCode(err, "PAUSED", "MAXLEN"); full && b.persistent {
+	if refused := needsRoom(err) || hasCode(err, "PAUSED", "MAXLEN"); refused && b.persistent {
 		return noRoom{addError(err)}
 	}
 	return addError(err)

@@ -67,7 +67,7 @@ func (c *Client) cancel(ctx context.Context, ids []any) (cancelled bool, err err
 	var deleted int64
 	var doubt error // of an attempt that may have deleted the jobs
 	err = c.try(ctx, c.answerTime, true, nil, func(ctx context.Context, n *node) (err error) {
-		deleted, err = n.redis.Do(ctx, words...).Int64()
+		deleted, err = n.redis.do(ctx, words...).Int64()
 		if classify(err).mayHaveRun() {
 			doubt = err
 		}

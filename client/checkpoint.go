@@ -98,8 +98,8 @@ func (c *checkpoint) Save(body []byte) (saved bool, tooLarge error) {
 func (c *checkpoint) send(body []byte) (seconds int64, err error) {
 	j := c.job
 	failed := j.client.try(context.Background(), j.client.answerTime, false, j.node, func(ctx context.Context, n *node) error {
-		seconds, err = n.redis.Do(ctx, "WORKING", j.delivery(), "BODY", body).Int64()
-		if isReply(err) && !handshakeOf(ctx).pending.Load() {
+		seconds, err = n.redis.do(ctx, "WORKING", j.delivery(), "BODY", body).Int64()
+		if isReply(err) && !errors.As(err, new(notExecuted)) {
 			return nil
 		}
 		return err

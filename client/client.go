@@ -42,7 +42,7 @@ type Client struct {
 // at the first use.
 func New(o *redis.UniversalOptions) *Client {
 	o = cmp.Or(o, &redis.UniversalOptions{})
-	c := &Client{answerTime: cmp.Or(max(0, o.ReadTimeout), usualAnswerTime)}
+	c := &Client{answerTime: answerTimeOf(o)}
 	unused := unusedOptions(o)
 	c.start = sync.OnceFunc(func() {
 		c.nodes.spread = c.Spread
@@ -57,6 +57,10 @@ func New(o *redis.UniversalOptions) *Client {
 
 const usualAnswerTime = 5 * time.Second
 
+func answerTimeOf(o *redis.UniversalOptions) time.Duration {
+	return cmp.Or(max(0, o.ReadTimeout), usualAnswerTime)
+}
+
 // Close ends all connections.
 func (c *Client) Close() error { return c.nodes.close() }
 
@@ -70,7 +74,7 @@ var ErrUnanswered = errors.New("disqo: no reply, so it is not known whether the 
 // twice. Each node has ReadTimeout, or 5 seconds, to reply.
 func (c *Client) Do(ctx context.Context, args ...any) (reply any, err error) {
 	failed := c.try(ctx, c.answerTime, true, nil, func(ctx context.Context, n *node) error {
-		reply, err = n.redis.Do(ctx, args...).Result()
+		reply, err = n.redis.do(ctx, args...).Result()
 		if classify(err) == uncertain || hasCode(err, "UNBLOCKED") {
 			return nil // only the caller knows whether to repeat this command
 		}

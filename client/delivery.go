@@ -21,7 +21,7 @@ type answer struct {
 // tell runs a command for a delivered job, at the node first if that works. Each node has the time limit. The value of the
 // answer is 0 if the job has ended, or another worker has it.
 func (c *Client) tell(ctx context.Context, first *node, limit time.Duration, words ...any) (answer, error) {
-	return c.tellBy(ctx, first, limit, func(ctx context.Context, n *node) *redis.Cmd { return n.redis.Do(ctx, words...) })
+	return c.tellBy(ctx, first, limit, func(ctx context.Context, n *node) *redis.Cmd { return n.redis.do(ctx, words...) })
 }
 
 // tellBy is tell with a function that sends the command to a node.
@@ -32,7 +32,7 @@ func (c *Client) tellBy(ctx context.Context, first *node, limit time.Duration, s
 		if hasCode(err, "NOJOB") {
 			return nil
 		}
-		return passing(err)
+		return err
 	})
 	return a, err
 }
@@ -61,11 +61,11 @@ func parseFields(reply []any) fields {
 func (c *Client) show(ctx context.Context, j *Job) (shown fields, err error) {
 	defer func() { j.noteLastTry(shown) }()
 	err = c.try(ctx, c.answerTime, true, j.node, func(ctx context.Context, n *node) error {
-		reply, err := n.redis.Do(ctx, "SHOW", j.ID, "FULL", "LOCAL").Slice()
+		reply, err := n.redis.do(ctx, "SHOW", j.ID, "FULL", "LOCAL").Slice()
 		if errors.Is(err, redis.Nil) {
 			return errElsewhere
 		} else if err != nil {
-			return passing(err)
+			return err
 		}
 		shown = parseFields(reply)
 		return nil

@@ -13,20 +13,31 @@ import (
 	"github.com/redis/go-redis/v9"
 )
 
-// dialer returns the function that connects to a node.
+// dialer returns the function from which go-redis gets its connections to a node.
 func (l *nodes) dialer(n *node) func(ctx context.Context, network, addr string) (net.Conn, error) {
-	return func(ctx context.Context, network, _ string) (net.Conn, error) {
-		conn, err := l.dial(ctx, network, n)
-		if err != nil {
-			return nil, notExecuted{err}
-		}
-		if secure, ok := conn.(*tls.Conn); ok {
-			if socket, ok := secure.NetConn().(syscall.Conn); ok {
-				conn = checkedTLS{secure, socket}
-			}
-		}
-		return limitIdleTime(conn, l.options.ConnMaxIdleTime), nil
+	return func(_ context.Context, network, _ string) (net.Conn, error) {
+		c := &lazyConn{ended: func() { n.connector.proven.Store(false) }}
+		c.open, c.cancel = context.WithCancel(l.open)
+		c.dial = func() (net.Conn, error) { return l.dialChecked(c.open, network, n) }
+		return c, nil
 	}
+}
+
+// dialChecked returns a connection that go-redis can check while it is idle.
+func (l *nodes) dialChecked(ctx context.Context, network string, n *node) (net.Conn, error) {
+	ctx, cancel := context.WithTimeout(ctx, l.options.DialTimeout)
+	defer cancel()
+	conn, err := l.dial(ctx, network, n)
+	if err != nil {
+		return nil, err
+	}
+	_ = conn.SetWriteDeadline(time.Now().Add(l.answerTime)) // go-redis has set its own before there was a connection
+	if secure, ok := conn.(*tls.Conn); ok {
+		if socket, ok := secure.NetConn().(syscall.Conn); ok {
+			conn = checkedTLS{secure, socket}
+		}
+	}
+	return limitIdleTime(conn, l.options.ConnMaxIdleTime), nil
 }
 
 // dial connects to a node. At a discovered address, its certificate may be for a configured host or for the discovered one.
@@ -39,7 +50,7 @@ func (l *nodes) dial(ctx context.Context, network string, n *node) (net.Conn, er
 		return redis.NewDialer(o)(ctx, network, n.addr)
 	}
 	dialAs := func(name string) (net.Conn, error) {
-		d := tls.Dialer{NetDialer: &net.Dialer{Timeout: o.DialTimeout}, Config: o.TLSConfig.Clone()}
+		d := tls.Dialer{Config: o.TLSConfig.Clone()}
 		d.Config.ServerName = name
 		return d.DialContext(ctx, network, n.addr)
 	}

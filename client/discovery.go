@@ -44,7 +44,7 @@ func (l *nodes) discover(ctx context.Context, n *node) {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), listTimeout)
 	defer cancel()
 	n.inUse.RLock()
-	reply, err := n.redis.Do(ctx, "HELLO").Slice()
+	reply, err := n.redis.do(ctx, "HELLO").Slice()
 	n.inUse.RUnlock()
 	if err != nil {
 		return // it is asked again later

@@ -17,6 +17,7 @@ const (
 	unsent                    // the command was not executed, and another node may take it
 	unanswered                // no reply came, so the command may have been executed
 	busy                      // the node is healthy, but cannot execute the command now
+	full                      // the node is healthy, but has no room for the command, which another node may have
 	uncertain                 // the node is healthy, but does not know whether the command was executed
 )
 
@@ -37,7 +38,9 @@ func classify(err error) problem {
 		return unsent
 	case hasCode(err, "TRYAGAIN", "UNBLOCKED"), errors.Is(err, errElsewhere):
 		return busy
-	case hasCode(err, "ERR the leader has failed", "NOREPL", "INCOMPLETE") && !isFull(err):
+	case isFull(err):
+		return full
+	case hasCode(err, "ERR the leader has failed", "NOREPL", "INCOMPLETE"):
 		return uncertain
 	case isReply(err):
 		return answered
@@ -86,13 +89,5 @@ func needsRoom(err error) bool {
 
 // isRefusal reports whether an error is one that a repetition does not change.
 func isRefusal(err error) bool {
-	return err != nil && !errors.Is(err, redis.Nil) && classify(err) == answered && !isFull(err)
-}
-
-// passing marks the replies of a full node, so that a worker asks another one.
-func passing(err error) error {
-	if err != nil && isFull(err) {
-		return notExecuted{err}
-	}
-	return err
+	return err != nil && !errors.Is(err, redis.Nil) && classify(err) == answered
 }

@@ -19,19 +19,27 @@ func (c *Client) try(ctx context.Context, limit time.Duration, repeat bool, firs
 	return c.tryInOrder(ctx, limit, repeat, first, run)
 }
 
-// tryInOrder is try with the nodes that are known now.
+// pauseWait is how long a call that has no other node left waits for the next attempt to connect.
+const pauseWait = 100 * time.Millisecond
+
+// tryInOrder is try with the nodes that are known now. Those in a short pause get a second turn at the end.
 func (c *Client) tryInOrder(ctx context.Context, limit time.Duration, repeat bool, first *node, run request) error {
 	c.nodes.startProbes(ctx)
 	var last error
 	var doubt error  // ErrUnanswered, once a node may have executed the command
 	reached := false // a healthy node has replied, so avoided ones are not worth a wait
 	order := c.nodes.inOrder(first)
-	for i, n := range order {
-		if reached && n.health == avoided {
+	known := len(order)
+	for i := 0; i < len(order); i++ {
+		n := order[i]
+		if reached && (n.health == avoided || i >= known) {
 			break
 		}
+		if i >= known && !pause(ctx, time.Until(n.resume)) {
+			return join(doubt, context.Cause(ctx))
+		}
 		began := time.Now()
-		others := reached || i < len(order)-1
+		others := reached || i < known-1
 		err := c.attempt(ctx, n, limit, others, run)
 		if n.reconnects(err) {
 			if classify(err) == unanswered {
@@ -51,7 +59,7 @@ func (c *Client) tryInOrder(ctx context.Context, limit time.Duration, repeat boo
 		case problem == answered:
 			c.noteAnswer(ctx, n.node)
 			return err
-		case problem == busy, problem == uncertain:
+		case problem == busy, problem == full, problem == uncertain:
 			c.noteAnswer(ctx, n.node)
 			reached = true
 		case errors.Is(ctx.Err(), context.Canceled): // that says nothing about the node
@@ -68,6 +76,10 @@ func (c *Client) tryInOrder(ctx context.Context, limit time.Duration, repeat boo
 		}
 		if last == nil || isReply(err) { // a reply says more than a failure to connect
 			last = err
+		}
+		if skipped, ok := errors.AsType[paused](err); ok && i < known && time.Until(skipped.until) <= pauseWait {
+			n.resume = skipped.until
+			order = append(order, n)
 		}
 	}
 	return join(doubt, last)
@@ -87,6 +99,24 @@ func (c *Client) attempt(ctx context.Context, n candidate, limit time.Duration, 
 		}
 	}
 	return n.send(ctx, run)
+}
+
+// send runs a request, and keeps the node's pools open meanwhile.
+func (n *node) send(ctx context.Context, run request) error {
+	n.inUse.RLock()
+	defer n.inUse.RUnlock()
+	return run(ctx, n)
+}
+
+// greet returns an error unless the node replies within the limit. A frozen node still accepts connections.
+func (n *node) greet(ctx context.Context, limit time.Duration) error {
+	ctx, cancel := context.WithTimeout(ctx, limit)
+	defer cancel()
+	err := n.send(ctx, func(ctx context.Context, n *node) error { return n.redis.do(ctx, "HELLO").Err() })
+	if classify(err) == answered {
+		return nil
+	}
+	return notExecuted{err}
 }
 
 // reconnects reports whether the address gets a second chance after this error: a load balancer may have more nodes behind it.

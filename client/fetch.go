@@ -44,7 +44,7 @@ func (c *Client) fetch(ctx context.Context, o order) (jobs []*Job, err error) {
 		ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), limit)
 		defer cancel()
 		jobs, err = n.fetch(ctx, o)
-		return passing(err)
+		return err
 	})
 	return jobs, err
 }
@@ -52,8 +52,8 @@ func (c *Client) fetch(ctx context.Context, o order) (jobs []*Job, err error) {
 // fetch makes one round trip. It returns an error only if that brings no job.
 func (n *node) fetch(ctx context.Context, o order) ([]*Job, error) {
 	fetches := n.getJobs(ctx, o)
-	h := n.holdFor(o)
-	_ = runAll(ctx, n.fetchPipeline(h), fetches) // each has its own error
+	h := o.newHold()
+	n.blocking.pipeline(ctx, fetches, h)
 	if jobs := n.receive(fetches, h); len(jobs) > 0 {
 		return jobs, nil
 	}
@@ -64,24 +64,17 @@ func (n *node) fetch(ctx context.Context, o order) ([]*Job, error) {
 // them on together. It ignores errors of the fetch: the handlers then get their jobs from the supply, which meets them again.
 func (n *node) fetchAfter(ctx context.Context, reports []*redis.Cmd, o order) []*Job {
 	fetches := n.getJobs(ctx, o)
-	h := n.holdFor(o)
-	n.pipelineOn(ctx, n.fetchPipeline(h), slices.Concat(reports, fetches))
+	h := o.newHold()
+	n.blocking.pipeline(ctx, slices.Concat(reports, fetches), h)
 	return n.receive(fetches, h)
 }
 
-// holdFor returns the connection for held jobs, or nil if the order is for others.
-func (n *node) holdFor(o order) *hold {
+// newHold returns nil unless the order is for held jobs.
+func (o order) newHold() *hold {
 	if !o.held {
 		return nil
 	}
-	return &hold{conn: n.blocking.Conn()}
-}
-
-func (n *node) fetchPipeline(h *hold) redis.Pipeliner {
-	if h == nil {
-		return n.blocking.Pipeline()
-	}
-	return h.conn.Pipeline()
+	return &hold{}
 }
 
 // receive returns the jobs in some replies to GETJOB. h may be nil.

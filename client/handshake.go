@@ -1,68 +1,50 @@
 package client
 
 import (
+	"cmp"
 	"context"
 	"fmt"
-	"sync/atomic"
-	"time"
 
 	"github.com/redis/go-redis/v9"
 )
 
-// handshake records whether a request is still setting up a new connection. go-redis returns the same errors for that as for the
-// command itself, but only a command that was not sent is safe to repeat. The request's context carries it.
+// handshake is the progress of an attempt to connect. The attempt's context carries it.
 type handshake struct {
-	pending   atomic.Bool
-	rejection atomic.Pointer[error] // the reply with which the node closed the connection; go-redis drops it
+	began     bool
+	completed bool
+	rejection error // why the first command has failed; go-redis drops that, or a part of it
 }
 
 type handshakeKey struct{}
 
-// handshakeOf returns the handshake of a request. Outside a request, it returns one that nobody reads.
-func handshakeOf(ctx context.Context) *handshake {
-	if h, ok := ctx.Value(handshakeKey{}).(*handshake); ok {
-		return h
+// beginHandshake reports whether ctx is that of an attempt, and notes that it needs a new connection.
+func beginHandshake(ctx context.Context) bool {
+	h, isAttempt := ctx.Value(handshakeKey{}).(*handshake)
+	if isAttempt {
+		h.began = true
 	}
-	return &handshake{}
+	return isAttempt
 }
 
-// send runs a request, and marks a failure of its handshake as notExecuted. Only a configured address can refuse a login for good.
-func (n *node) send(ctx context.Context, run request) error {
-	n.inUse.RLock()
-	defer n.inUse.RUnlock()
+// connect is one attempt. It leaves a new connection in the pool, unless one has become free meanwhile. go-redis connects only for a
+// command, so it sends a PING. Only a configured address can refuse a login for good.
+func (l *nodes) connect(n *node, p *pool) (connected bool, err error) {
 	h := &handshake{}
-	err := run(context.WithValue(ctx, handshakeKey{}, h), n)
-	if err == nil || !h.pending.Load() {
-		return err
-	}
-	if rejection := h.rejection.Load(); rejection != nil {
-		err = *rejection
-	}
-	if n.configured() && isRefusal(err) {
-		return err
-	}
-	return notExecuted{fmt.Errorf("disqo: connecting to %s: %w", n.addr, err)}
-}
-
-// greet returns an error unless the node replies within the limit. A frozen node still accepts connections.
-func (n candidate) greet(ctx context.Context, limit time.Duration) error {
-	ctx, cancel := context.WithTimeout(ctx, limit)
+	ctx, cancel := context.WithTimeout(context.WithValue(l.open, handshakeKey{}, h), l.options.DialTimeout+l.answerTime)
 	defer cancel()
-	if n.health == avoided { // go-redis would log each failure to connect
-		n.inUse.RLock()
-		o := n.redis.Options()
-		n.inUse.RUnlock()
-		conn, err := o.Dialer(ctx, o.Network, n.addr)
-		if err != nil {
-			return err
-		}
-		_ = conn.Close()
+	err = p.client.WithTimeout(l.answerTime).Ping(ctx).Err()
+	switch {
+	case !h.began:
+		return false, nil
+	case h.completed && (err == nil || isReply(err)):
+		l.reached(n)
+		return true, nil
 	}
-	err := n.send(ctx, func(ctx context.Context, n *node) error { return n.redis.Do(ctx, "HELLO").Err() })
-	if classify(err) == answered {
-		return nil
+	err = cmp.Or(h.rejection, err)
+	if n.configured() && isRefusal(err) {
+		return false, err
 	}
-	return notExecuted{err}
+	return false, notExecuted{fmt.Errorf("disqo: connecting to %s: %w", n.addr, err)}
 }
 
 // onConnect returns the last step of a handshake. The user's hook, which may be nil, comes first, because it may log in.
@@ -79,18 +61,12 @@ func (n *node) onConnect(own func(context.Context, *redis.Conn) error) func(cont
 		if err := introduce(ctx, conn); err != nil {
 			return err
 		}
-		handshakeOf(ctx).pending.Store(false)
+		ctx.Value(handshakeKey{}).(*handshake).completed = true
 		return nil
 	}
 }
 
-func newPool(o redis.Options) *redis.Client {
-	pool := redis.NewClient(&o)
-	pool.AddHook(handshakeHook{})
-	return pool
-}
-
-// handshakeHook notices the HELLO with which go-redis begins a handshake.
+// handshakeHook reads the reply to the HELLO with which go-redis begins a handshake.
 type handshakeHook struct{}
 
 func (handshakeHook) DialHook(next redis.DialHook) redis.DialHook { return next }
@@ -101,15 +77,13 @@ func (handshakeHook) ProcessPipelineHook(next redis.ProcessPipelineHook) redis.P
 
 func (handshakeHook) ProcessHook(next redis.ProcessHook) redis.ProcessHook {
 	return func(ctx context.Context, cmd redis.Cmder) error {
-		if _, own := cmd.(*redis.Cmd); own || cmd.Name() != "hello" {
-			return next(ctx, cmd)
-		}
-		h := handshakeOf(ctx)
-		h.pending.Store(true)
-		restorePassword(cmd)
 		err := next(ctx, cmd)
-		if hasCode(err, "ERR max number of clients", "DENIED") {
-			h.rejection.Store(&err)
+		if err == nil || cmd.Name() != "hello" {
+			return err
+		}
+		h, isAttempt := ctx.Value(handshakeKey{}).(*handshake)
+		if isAttempt && (!isReply(err) || hasCode(err, "ERR max number of clients", "DENIED")) {
+			h.rejection = err
 		}
 		return err
 	}

@@ -13,11 +13,24 @@ import (
 // hold is the connection that has fetched some held jobs. They return to their queues when it closes. So nothing else uses it meanwhile,
 // and it sends PING for load balancers that close idle connections.
 type hold struct {
-	conn *redis.Conn
+	conn *redis.Conn // nil: the fetch was not even tried
 
 	mu    sync.Mutex
 	jobs  int
 	timer *time.Timer // of the next PING
+}
+
+// takeFrom prepares a fetch. The connection is chosen at its first command.
+func (h *hold) takeFrom(pool *redis.Client) *redis.Conn {
+	h.giveBack() // an earlier try has found no connection
+	h.conn = pool.Conn()
+	return h.conn
+}
+
+func (h *hold) giveBack() {
+	if h.conn != nil {
+		_ = h.conn.Close()
+	}
 }
 
 // keepFor keeps the connection until release has been called for each job.
@@ -31,7 +44,7 @@ func (h *hold) keepFor(jobs int) {
 // planPing gives the connection back to its pool if it holds no job. The caller holds mu.
 func (h *hold) planPing() {
 	if h.jobs == 0 {
-		_ = h.conn.Close()
+		h.giveBack()
 		return
 	}
 	h.timer = time.AfterFunc(pace.Ping, h.ping)

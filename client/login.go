@@ -2,42 +2,43 @@ package client
 
 import (
 	"context"
-	"slices"
 
 	"github.com/redis/go-redis/v9"
+	"github.com/redis/go-redis/v9/auth"
 )
 
-// emptyPassword stands for an empty password until it is sent. go-redis does not log in with an empty one, so the connection would run as
-// the user "default".
-const emptyPassword = "\x00empty"
-
-// forceLogin makes go-redis log in also as a user without a password.
-func forceLogin(o *redis.Options) {
-	o.Password = passwordOf(o.Username, o.Password)
-	if provide := o.CredentialsProvider; provide != nil {
-		o.CredentialsProvider = func() (string, string) {
-			user, password := provide()
-			return user, passwordOf(user, password)
+// guardLogin gives the credentials only to attempts. go-redis asks for them before it writes to a new connection, so no call connects.
+func guardLogin(o *redis.Options) {
+	given := *o
+	o.AuthEmptyPassword = true // otherwise a user without a password would run as "default"
+	o.CredentialsProviderContext = func(ctx context.Context) (user, password string, err error) {
+		switch {
+		case !beginHandshake(ctx):
+			return "", "", errNoConnection
+		case given.CredentialsProviderContext != nil:
+			return given.CredentialsProviderContext(ctx)
+		case given.CredentialsProvider != nil:
+			user, password = given.CredentialsProvider()
+			return user, password, nil
 		}
+		return given.Username, given.Password, nil
 	}
-	if provide := o.CredentialsProviderContext; provide != nil {
-		o.CredentialsProviderContext = func(ctx context.Context) (string, string, error) {
-			user, password, err := provide(ctx)
-			return user, passwordOf(user, password), err
-		}
+	if given.StreamingCredentialsProvider != nil {
+		o.StreamingCredentialsProvider = guardedStream{given.StreamingCredentialsProvider}
 	}
 }
 
-func passwordOf(user, password string) string {
-	if user != "" && password == "" {
-		return emptyPassword
-	}
-	return password
+// guardedStream does the same for the provider that go-redis prefers to all others.
+type guardedStream struct {
+	auth.StreamingCredentialsProvider
 }
 
-// restorePassword undoes passwordOf in the HELLO of go-redis.
-func restorePassword(hello redis.Cmder) {
-	if i := slices.Index(hello.Args(), any(emptyPassword)); i >= 0 {
-		hello.Args()[i] = ""
+func (s guardedStream) SubscribeWithContext(ctx context.Context, l auth.CredentialsListener) (auth.Credentials, auth.UnsubscribeFunc, error) {
+	if !beginHandshake(ctx) {
+		return nil, nil, errNoConnection
 	}
+	if provider, ok := s.StreamingCredentialsProvider.(auth.ContextStreamingCredentialsProvider); ok {
+		return provider.SubscribeWithContext(ctx, l)
+	}
+	return s.Subscribe(l)
 }

@@ -20,10 +20,11 @@ import (
 
 // nodes are the nodes of a cluster, in the order in which they are tried.
 type nodes struct {
-	options   redis.Options
-	hosts     []string      // of the configured addresses
-	greetTime time.Duration // for connecting and greeting, if another node could be tried instead
-	seed      maphash.Seed  // of the ranks
+	options    redis.Options
+	hosts      []string      // of the configured addresses
+	greetTime  time.Duration // for connecting and greeting, if another node could be tried instead
+	answerTime time.Duration // for each reply during a handshake
+	seed       maphash.Seed  // of the ranks
 
 	// These are set at the client's first use.
 	spread bool
@@ -38,15 +39,16 @@ type nodes struct {
 }
 
 type node struct {
-	addr     string
-	id       string // of the node that must answer at a discovered address; "" at a configured one
-	addrRank uint64 // with Spread, among the configured addresses
-	sharing  sharing
+	addr      string
+	id        string // of the node that must answer at a discovered address; "" at a configured one
+	addrRank  uint64 // with Spread, among the configured addresses
+	sharing   sharing
+	connector connector
 
 	// Each request holds inUse for reading. The pools are replaced under it and nodes.mu. Nobody waits to write, so readers may nest.
 	inUse    sync.RWMutex
-	redis    *redis.Client
-	blocking *redis.Client // for commands that wait, such as GETJOB
+	redis    *pool
+	blocking *pool // for commands that wait, such as GETJOB
 
 	// nodes.mu guards the rest.
 	listed   listing
@@ -72,12 +74,13 @@ type candidate struct {
 	*node
 	health health
 	place  place
+	resume time.Time // when the pause ends for which the call has passed over it; zero at its first turn
 }
 
 const (
 	firstPause     = 100 * time.Millisecond // until a node is probed after its first failure
-	longestWait    = 10 * time.Second       // the same after many
-	stallFactor    = 3                      // a node that has stalled a call is avoided for so many times as long
+	longestWait    = 5 * time.Second        // the same after many, or after a long stall; a client must be back soon after a fault
+	stallFactor    = 3                      // a node that has stalled a call is avoided for up to so many times as long
 	newsAgain      = 8                      // after so many failures in a row, the user hears of it again
 	usualGreetTime = time.Second
 	probeWait      = 100 * time.Millisecond // how long a call waits for a probe
@@ -86,6 +89,7 @@ const (
 func (l *nodes) init(o *redis.UniversalOptions) {
 	l.options = connectionOptions(o)
 	l.greetTime = cmp.Or(max(0, o.DialTimeout), usualGreetTime)
+	l.answerTime = answerTimeOf(o)
 	l.seed = maphash.MakeSeed()
 	l.open, l.cancel = context.WithCancel(context.Background())
 	var addrs []string
@@ -111,6 +115,7 @@ func (l *nodes) add(addr, id string) {
 		return
 	}
 	n := &node{addr: addr, id: id, addrRank: maphash.String(l.seed, addr), sharing: sharing{lanes: map[laneKey]*lane{}}}
+	n.connector = connector{open: l.open, spawn: l.inBackground, attempt: func(p *pool) (bool, error) { return l.connect(n, p) }}
 	l.openPools(n)
 	l.list = append(l.list, n)
 }
@@ -120,17 +125,16 @@ func (l *nodes) openPools(n *node) {
 	o.Addr = n.addr
 	o.Dialer = l.dialer(n)
 	o.OnConnect = n.onConnect(o.OnConnect)
-	n.redis = newPool(o)
+	n.redis = newPool(o, &n.connector)
 	// Calls that wait for jobs or results would use up a limited pool, and no lease could be renewed.
 	o.PoolSize = connectionsMax
 	o.MaxActiveConns = 0
-	o.MinIdleConns = 0
-	n.blocking = newPool(o)
+	n.blocking = newPool(o, &n.connector)
 }
 
 func (n *node) configured() bool { return n.id == "" }
 
-func (n *node) close() error { return errors.Join(n.redis.Close(), n.blocking.Close()) }
+func (n *node) close() error { return errors.Join(n.redis.client.Close(), n.blocking.client.Close()) }
 
 func (l *nodes) close() error {
 	defer l.background.Wait()
@@ -197,7 +201,7 @@ func (l *nodes) inOrder(first *node) []candidate {
 	l.mu.Lock()
 	list := make([]candidate, len(l.list))
 	for i, n := range l.list {
-		list[i] = candidate{n, n.state, l.placeOf(n, first)}
+		list[i] = candidate{node: n, health: n.state, place: l.placeOf(n, first)}
 	}
 	l.mu.Unlock()
 	slices.SortStableFunc(list, func(a, b candidate) int { return a.place.compare(b.place) })
@@ -220,8 +224,8 @@ func (l *nodes) lost(n *node, waited time.Duration) (wait time.Duration, news bo
 		return 0, false // another goroutine has noted it
 	}
 	news = n.failures%newsAgain == 0
-	wait = min(firstPause<<min(n.failures, 10), longestWait)
-	wait = max(wait/2+rand.N(wait/2), stallFactor*min(waited, longestWait))
+	wait = min(max(firstPause<<min(n.failures, 10), stallFactor*waited), longestWait)
+	wait -= rand.N(wait / 2)
 	n.failures++
 	n.state = avoided
 	n.probeAt = time.Now().Add(wait)
@@ -237,6 +241,16 @@ func (l *nodes) question(n *node) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	n.state = avoided
+}
+
+// reached records that a new connection works. That is as good as a probe, if one is due. Otherwise a caller whose deadline is too
+// short for a greeting and its command would never get through.
+func (l *nodes) reached(n *node) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if time.Until(n.probeAt) <= 0 {
+		n.state = healthy
+	}
 }
 
 // answered records that a node works, and reports whether it is time to ask it for the others.
@@ -290,7 +304,7 @@ func (l *nodes) startProbes(ctx context.Context) {
 
 // probe ends the avoidance of a node if it answers. Its failures still count until it has served a request.
 func (l *nodes) probe(n *node, favorite bool) {
-	err := candidate{node: n, health: avoided}.greet(l.open, l.options.DialTimeout)
+	err := n.greet(l.open, l.options.DialTimeout)
 	if err != nil {
 		l.lost(n, 0)
 		if favorite && l.open.Err() == nil {

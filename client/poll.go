@@ -50,13 +50,13 @@ func (c *Client) askOutcomes(ctx context.Context, ids []string, wait time.Durati
 		for i, id := range ids {
 			commands[i] = redis.NewCmd(ctx, "WAITJOB", id, wait.Milliseconds())
 		}
-		_ = runAll(ctx, n.blocking.Pipeline(), commands) // each has its own error
+		n.blocking.pipeline(ctx, commands, nil)
 		for i, cmd := range commands {
 			outcome, err := cmd.Text()
 			if err == nil {
 				outcomes[ids[i]] = outcome
 			} else if !errors.Is(err, redis.Nil) {
-				return passing(err)
+				return err
 			}
 		}
 		return nil

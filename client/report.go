@@ -133,7 +133,7 @@ func (h *handler) sendTo(ctx context.Context, n *node, r *report, words []any) *
 	}
 	r.fetches = false
 	if key.worker == nil && r.command != "ACKJOB" {
-		return n.redis.Do(ctx, words...)
+		return n.redis.do(ctx, words...)
 	}
 	reply, next := n.share(ctx, key, words)
 	if next != nil {

@@ -45,7 +45,7 @@ func (c *Client) WaitResult(ctx context.Context, id string) (Outcome, error) {
 		var reply []any
 		err := c.try(ctx, pace.Wait+c.answerTime, true, nil, func(limited context.Context, n *node) (err error) {
 			reply, err = n.waitJob(limited, id)
-			return passing(err)
+			return err
 		})
 		switch {
 		case err == nil:
@@ -74,7 +74,7 @@ func (c *Client) Wait(ctx context.Context, id string) (outcome string, err error
 func (n *node) waitJob(ctx context.Context, id string) ([]any, error) {
 	replied := make(chan *redis.Cmd, 1)
 	pool := n.blocking // the goroutine may outlive the request
-	go func() { replied <- pool.Do(ctx, "WAITJOB", id, pace.Wait.Milliseconds(), "WITHRESULT") }()
+	go func() { replied <- pool.do(ctx, "WAITJOB", id, pace.Wait.Milliseconds(), "WITHRESULT") }()
 	select {
 	case reply := <-replied:
 		if deadline, _ := ctx.Deadline(); reply.Err() != nil && time.Until(deadline) <= 0 {

@@ -113,7 +113,7 @@ func (n *node) share(ctx context.Context, key laneKey, words []any) (*redis.Cmd,
 
 func (n *node) runAlone(ctx context.Context, key laneKey, words []any) (*redis.Cmd, *Job) {
 	if key.worker == nil {
-		return n.redis.Do(ctx, words...), nil
+		return n.redis.do(ctx, words...), nil
 	}
 	cmd := redis.NewCmd(ctx, words...)
 	return cmd, jobAt(n.runLane(ctx, key, []*redis.Cmd{cmd}), 0)
@@ -122,7 +122,7 @@ func (n *node) runAlone(ctx context.Context, key laneKey, words []any) (*redis.C
 // runLane makes one round trip with commands of a lane.
 func (n *node) runLane(ctx context.Context, key laneKey, commands []*redis.Cmd) []*Job {
 	if key.worker == nil {
-		n.pipeline(ctx, commands)
+		n.redis.pipeline(ctx, commands, nil)
 		return nil
 	}
 	return n.fetchAfter(ctx, commands, key.worker.orderAfter(key.queue, len(commands)))
@@ -212,7 +212,9 @@ func (n *node) leave(l *lane, w *write) {
 		ctx, cancel := context.WithDeadline(w.ctx, w.deadline)
 		defer cancel()
 		sent := time.Now()
+		n.inUse.RLock() // the write may outlive its callers
 		w.jobs = n.runLane(ctx, l.key, w.commands)
+		n.inUse.RUnlock()
 		n.update(l, func() {
 			n.sharing.near = n.sharing.near || time.Since(sent) < nearTrip
 			l.underWay--

@@ -78,7 +78,7 @@ func (c *Client) meetCluster(ctx context.Context, limit time.Duration) error {
 	}
 	limit = min(limit, max(c.answerTime, c.nodes.greetTime))
 	err := c.tryInOrder(ctx, limit, true, nil, func(ctx context.Context, n *node) error {
-		return candidate{node: n, health: healthy}.greet(ctx, limit)
+		return n.greet(ctx, limit)
 	})
 	if err == nil {
 		c.met.Store(true)
@@ -102,15 +102,15 @@ func (l *nodes) closeIdle() {
 	}
 }
 
-// renewPools closes the connections of a node, unless it has none to spare or one is in use. go-redis can close only a whole pool.
+// renewPools closes the connections of a node, unless it has none or one is in use. go-redis can close only a whole pool.
 func (l *nodes) renewPools(n *node) bool {
 	if !n.inUse.TryLock() {
 		return false
 	}
 	defer n.inUse.Unlock()
-	blocking := n.blocking.PoolStats()
+	blocking := n.blocking.client.PoolStats()
 	holdsJobs := blocking.TotalConns > blocking.IdleConns
-	if holdsJobs || int(blocking.TotalConns+n.redis.PoolStats().TotalConns) <= l.options.MinIdleConns {
+	if holdsJobs || blocking.TotalConns+n.redis.client.PoolStats().TotalConns == 0 {
 		return false
 	}
 	_ = n.close() // nothing was under way

@@ -44,7 +44,7 @@ type Worker struct {
 
 const (
 	idlePause    = 100 * time.Millisecond // after an error
-	longestPause = 5 * time.Second
+	longestPause = 2 * time.Second        // a worker must be back soon after a fault
 )
 
 // Run gets and does jobs until ctx ends. Then it waits for the jobs that run, up to StopTime, but not for stuck handlers. It cancels
