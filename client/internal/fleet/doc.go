@@ -10,6 +10,8 @@
 // With "add", the driver reads lines such as {"body":"ok a","key":"","delay":0}, and adds a job for each with one client.
 // It answers each line with "ok", "error TEXT", or "unanswered TEXT" if the job may have been added. Frameworks get
 // no delay, and need not tell the two failures apart. A line with a key can also have "replace" and "max_delay".
+// With "callers", so many threads add the job at once. The answer comes when all have ended, and is a failure if one has
+// failed. PHP and frameworks get no such lines.
 //
 // A line with "call" adds nothing. It calls "find" or "cancel_key" with "key", or "cancel" or "progress" with "id". The
 // answer is "ok" and the result as JSON, in which nothing is null, or a failure as above. Frameworks get no such lines.

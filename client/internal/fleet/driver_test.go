@@ -99,6 +99,8 @@ type request struct {
 	Replace  bool `json:"replace,omitempty"`
 	MaxDelay int  `json:"max_delay,omitempty"` // seconds
 
+	Callers int `json:"callers,omitempty"` // that each add such a job, at the same time
+
 	Call string `json:"call,omitempty"` // a method to call instead of adding a job
 	ID   string `json:"id,omitempty"`
 }

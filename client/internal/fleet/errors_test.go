@@ -25,7 +25,7 @@ const (
 	tryAnother
 	repeatWithKey
 	producerGivesUp // but accepted work goes on
-	giveUpIfAllFull // the same, but a producer may try the other nodes first
+	giveUpIfAllFull // the same, but a producer tries the other nodes first
 )
 
 func refuse(reply string) fault { return fault{withhold: true, refusal: reply} }

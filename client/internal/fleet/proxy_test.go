@@ -30,7 +30,8 @@ type proxy struct {
 	mu       sync.Mutex
 	conns    []net.Conn // from clients
 	accepted int
-	down     bool // connections are closed at once
+	down     bool   // connections are closed at once
+	farewell string // is written to them first
 	rule     rule
 	history  []exchange
 }
@@ -92,6 +93,7 @@ func (p *proxy) accept(conn net.Conn) {
 	target := p.targets[p.accepted%len(p.targets)]
 	p.accepted++
 	if p.down {
+		_, _ = io.WriteString(conn, p.farewell)
 		_ = conn.Close()
 		return
 	}
@@ -214,6 +216,20 @@ func (p *proxy) setDown(down bool) {
 	if down {
 		p.cut()
 	}
+}
+
+// reject begins an outage in which each new connection gets an error.
+func (p *proxy) reject(refusal string) {
+	p.mu.Lock()
+	p.farewell = "-" + refusal + "\r\n"
+	p.mu.Unlock()
+	p.setDown(true)
+}
+
+// heal ends all faults.
+func (p *proxy) heal() {
+	p.setRule(nil)
+	p.setDown(false)
 }
 
 // cut closes all connections.

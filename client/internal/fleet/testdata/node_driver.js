@@ -26,14 +26,17 @@ async function serve(request) {
   if (request.call) {
     return `ok ${JSON.stringify(await calls[request.call](request))}`;
   }
-  await client.add(queue, request.body, {
+  const options = {
     retry: fleet.retry,
     maxTries: fleet.maxtries || undefined,
     delay: request.delay,
     unique: request.key || undefined,
     replace: request.replace,
     maxDelay: request.max_delay,
-  });
+  };
+  const adds = Array.from({ length: request.callers ?? 1 }, () => client.add(queue, request.body, options));
+  await Promise.allSettled(adds);
+  await Promise.all(adds);
   return 'ok';
 }
 

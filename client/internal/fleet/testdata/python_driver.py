@@ -6,6 +6,7 @@ import os
 import signal
 import sys
 import time
+from concurrent.futures import ThreadPoolExecutor
 from contextlib import suppress
 from pathlib import Path
 from typing import Any, Dict
@@ -28,6 +29,13 @@ def add(body: str, key: str = "", **options: Any) -> None:
     client.add(QUEUE, body, unique=key or None, retry=FLEET["retry"], maxtries=FLEET["maxtries"] or None, **options)
 
 
+def add_at_once(callers: int, **request: Any) -> None:
+    with ThreadPoolExecutor(callers) as threads:
+        calls = [threads.submit(add, **request) for _ in range(callers)]
+    for ended in calls:
+        ended.result()
+
+
 def call(request: Dict[str, Any]) -> object:
     if request["call"] == "state":
         shown = client.show(request["id"])
@@ -42,6 +50,9 @@ def produce() -> None:
         try:
             if "call" in request:
                 print("ok", json.dumps(call(request)), flush=True)
+            elif "callers" in request:
+                add_at_once(**request)
+                print("ok", flush=True)
             else:
                 add(**request)
                 print("ok", flush=True)

@@ -35,6 +35,20 @@ module Fleet
     end
   end
 
+  # Runs the block in several threads. When all have ended, it raises the first error.
+  # @rbs (Integer) { () -> void } -> void
+  def at_once(callers, &call)
+    threads = Array.new(callers) do
+      Thread.new do
+        call.call
+      rescue Disqo::Error => e
+        e
+      end
+    end
+    failure = threads.map(&:value).grep(Disqo::Error).first
+    raise failure if failure
+  end
+
   # Runs a job. The block runs the actions that differ between the drivers.
   # @rbs (String) { (String, String) -> void } -> void
   def perform(body)

@@ -2,6 +2,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"crypto/tls"
 	"crypto/x509"
@@ -11,6 +12,7 @@ import (
 	"log"
 	"os"
 	"strings"
+	"sync"
 	"syscall"
 	"time"
 
@@ -59,6 +61,7 @@ type request struct {
 	Body, Key, Call, ID string
 	Delay               float64
 	Replace             bool
+	Callers             int
 	MaxDelay            float64 `json:"max_delay"`
 }
 
@@ -106,7 +109,13 @@ func serve(ctx context.Context, c *client.Client, s settings, r request) (any, e
 	if r.MaxDelay > 0 {
 		options = append(options, client.MaxDelay(seconds(r.MaxDelay)))
 	}
-	return c.Add(ctx, s.Queues[0], []byte(r.Body), options...)
+	failures := make([]error, max(1, r.Callers))
+	var callers sync.WaitGroup
+	for i := range failures {
+		callers.Go(func() { _, failures[i] = c.Add(ctx, s.Queues[0], []byte(r.Body), options...) })
+	}
+	callers.Wait()
+	return nil, cmp.Or(failures...)
 }
 
 func handle(ctx context.Context, j *client.Job) error {
