@@ -77,7 +77,7 @@ class BalancerTest < DisqoTest
   private
 
   def quiet?(node)
-    connections = node.instance_variable_get(:@idle)[Process.pid].values.flatten
+    connections = node.send(:pool).instance_variable_get(:@idle)
     connections.any? { |connection| connection.instance_variable_get(:@wire).quiet? }
   end
 end

@@ -96,22 +96,17 @@ class ClientTest < DisqoTest
     c = client("#{gone.url},#{b.url}")
     c.add("q", "a")
     [gone, b].each { |node| node.stop("KILL") }
-    300.times do |n|
-      Timing.stub(:now, Timing.now + (n * 60)) { assert_raises(Disqo::Unreachable) { c.add("q", "b") } }
+    ahead = 0
+    Timing.stub(:now, -> { Process.clock_gettime(Process::CLOCK_MONOTONIC) + ahead }) do
+      300.times { (ahead += 60) && assert_raises(Disqo::Unreachable) { c.add("q", "b") } }
+      [[b, gone], [gone, b]].each do |back, other|
+        other.stop("KILL")
+        back.start
+        ahead += 0.05 # the pause after a refused connection
+        assert_predicate Process.wait2(fork { exit!(c.add("q", "child").start_with?("D-")) }).last, :success?
+        assert back.show(c.add("q", "c"))
+      end
     end
-    [[b, gone], [gone, b]].each do |back, other|
-      other.stop("KILL")
-      back.start
-      assert_predicate Process.wait2(fork { exit!(c.add("q", "child").start_with?("D-")) }).last, :success?
-      assert back.show(c.add("q", "c"))
-    end
-  end
-
-  def test_a_full_node_is_passed_over
-    b = broker
-    full = proxy(b) { |words| "OOM full" if words.first == "ADDJOB" }
-    assert b.show(client("#{full.url},#{b.url}").add("q", ""))
-    assert_equal "OOM", assert_raises(Disqo::Refused) { client(full.url).add("q", "") }.code
   end
 
   def test_repeat_allows_duplicates

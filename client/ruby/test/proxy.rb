@@ -21,6 +21,9 @@ class Proxy
 
   def url = "disqo://127.0.0.1:#{@server.addr[1]}"
 
+  # How many it has accepted.
+  def connections = @threads.size
+
   def close
     @listener.kill.join
     @threads.each { |thread| thread.kill.join }
@@ -53,7 +56,7 @@ class Proxy
       end
       # HELLO would tell the client the way around the proxy.
       error = words == ["HELLO"] ? "ERR hidden" : @intercept.call(words)
-      client.write("-LEAVING the node stops\r\n") if error == :farewell
+      client.write("-LEAVING This node is stopping\r\n") if error == :farewell
       client.read if error == :drop
       break if error.is_a?(Symbol)
 

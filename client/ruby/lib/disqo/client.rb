@@ -190,7 +190,7 @@ module Disqo
       reports = reports(finished)
       commands = reports.map(&:last) + fetches(queues, count, round_robin, held)
       jobs = []
-      results = @router.ask(node, commands, holder&.limit || ANSWER_LIMIT, on: holder) do |replies, connection|
+      results = @router.ask(node, commands, ANSWER_LIMIT, on: holder) do |replies, connection|
         replies.grep(Array).flatten(1).each { |row| jobs << job_of(connection, row, held) }
         connection.equal?(holder) || (held && jobs.any?)
       end

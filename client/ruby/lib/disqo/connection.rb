@@ -13,7 +13,8 @@ module Disqo
   # It is checked when it is new, and before it is used again. So an error after that means that the command was sent,
   # and one before that it was not. This works the same with all versions of the redis gem.
   class Connection
-    CONNECT_TIMEOUT = 2
+    CONNECT_TIMEOUT = 2 # seconds
+    GREETING_LIMIT = 5  # seconds for each reply on a new connection
     FRESH = 1 # seconds after its last use in which a command that cannot be repeated needs no PING before it
     # Since redis 6, some errors of the gem redis-client pass through untranslated.
     BROKEN = [Redis::BaseError, SystemCallError, IOError, SocketError, OpenSSL::SSL::SSLError,
@@ -29,30 +30,30 @@ module Disqo
     # The process that has made the connection.
     attr_reader :pid
 
-    attr_reader :node, :limit
+    attr_reader :node, :opened_at
 
-    # The limit is how many seconds a reply may take.
-    def initialize(node, limit)
+    def initialize(node)
       @node = node
-      @limit = limit
+      @limit = GREETING_LIMIT
       @named = false
       @closed = false
       @farewell = nil # the LEAVING with which the node has ended this connection
       @pinging = Mutex.new
       @pid = Process.pid
       @wire = Wire.for(connect_timeout: CONNECT_TIMEOUT, protocol: 2, **node.options, url: node.url.to_s,
-                       reconnect_attempts: 0, read_timeout: limit, write_timeout: limit)
+                       reconnect_attempts: 0, read_timeout: @limit, write_timeout: @limit)
       greet
+      @opened_at = Timing.now
     end
 
     # Sends the commands at once, and returns their replies. An error that the broker answered is a Refused among them.
-    # With within, a reply may take only so many seconds.
-    def run(commands, within: nil)
+    # The limit is how many seconds a reply may take.
+    def run(commands, limit)
+      self.limit = limit
       node.process_name.assign if !@named && commands.last.first == "GETJOB"
       name if !@named && node.process_name.text
-      within ? hurried(within) { exchange(commands) } : exchange(commands)
+      exchange(commands)
     rescue *BROKEN => e
-      close
       raise Unanswered, "#{node.address} did not reply, so the command may have been executed: #{e.message}"
     end
 
@@ -61,10 +62,10 @@ module Disqo
       return false if @closed
       return true if idle_time < (certain ? FRESH : IDLE) && (!certain || @wire.quiet?)
 
-      hurried(PING_LIMIT) { exchange([["PING"]]) }
+      self.limit = PING_LIMIT
+      exchange([["PING"]])
       !@closed
     rescue *BROKEN
-      close
       false
     end
 
@@ -77,7 +78,7 @@ module Disqo
     def keep_alive
       @pinging.synchronize { exchange([["PING"]]) unless @closed } if Process.pid == @pid
     rescue *BROKEN
-      close # the next renewal tells whether the job is lost
+      nil # the next renewal tells whether the job is lost
     end
 
     # @rbs () -> bool
@@ -129,21 +130,35 @@ module Disqo
       @named = !reply.is_a?(Refused) || reply.permanent?
     end
 
-    # @rbs [T] (Numeric) { () -> T } -> T
-    def hurried(seconds)
-      @wire.read_timeout = seconds
-      result = yield
-      @wire.read_timeout = limit unless @closed
-      result
+    # @rbs (Numeric) -> void
+    def limit=(seconds)
+      @wire.timeout = @limit = seconds unless @closed || seconds == @limit
     end
 
-    # LEAVING may have come unasked, so it ends the connection. It also answers the commands that have no reply.
+    # An error or an interrupt, such as that of Timeout, may leave a reply unread. So it ends the connection.
+    # @rbs (Array[Array[untyped]]) -> Array[untyped]
     def exchange(commands)
+      replies = replies_to(commands)
+    ensure
+      lose if replies.nil? || @farewell
+    end
+
+    # @rbs () -> void
+    def lose
+      return if @closed
+
+      close
+      node.release(self)
+    end
+
+    # The LEAVING of a node that stops may have come unasked. It also answers the commands that have no reply.
+    # @rbs (Array[Array[untyped]]) -> Array[untyped]
+    def replies_to(commands)
       replies = []
       begin
         @wire.exchange(commands, replies) unless @farewell
       rescue *BROKEN => e
-        raise if e.is_a?(Redis::TimeoutError) || !leaving?(replies.last)
+        raise if e.is_a?(Redis::TimeoutError) || !stopping?(replies.last)
       end
       replies.map! { |reply| reply.is_a?(StandardError) ? refused(reply) : reply }
       @used = Timing.now
@@ -154,15 +169,12 @@ module Disqo
     # @rbs (StandardError) -> Refused
     def refused(reply)
       error = Refused.new(String.new(reply.message, encoding: Encoding::UTF_8).scrub) # it may quote a queue's name
-      if error.leaving?
-        @farewell = error
-        close
-      end
+      @farewell = error if error.stopping?
       error
     end
 
     # @rbs (untyped) -> bool
-    def leaving?(reply) = reply.is_a?(StandardError) && Refused.new(reply.message).leaving?
+    def stopping?(reply) = reply.is_a?(StandardError) && Refused.new(reply.message).stopping?
   end
   private_constant :Connection
 end

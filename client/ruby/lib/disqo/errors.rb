@@ -2,12 +2,7 @@
 
 module Disqo
   # The base of the errors that come from the broker or the way to it.
-  class Error < StandardError
-    # Whether a node lacks disk space. If it has refused all commands, the error is an Unreachable with its address.
-    # @api private
-    # @rbs () -> bool
-    def disk_full? = message.match?(/\A(\S+: )?MISCONF /)
-  end
+  class Error < StandardError; end
 
   # No node took the command, so it was not executed.
   class Unreachable < Error; end
@@ -26,19 +21,20 @@ module Disqo
 
     # Whether another node, or this one later, may take the command.
     # @api private
-    def elsewhere? = %w[LEAVING LOADING MISCONF].include?(code) || crowded?
+    def elsewhere? = %w[LEAVING LOADING].include?(code) || crowded?
 
-    # Whether the node stops, leaves its cluster or is sick. It has not executed the command.
+    # Whether the node stops. It closes the connection, and has executed neither this command nor a later one.
     # @api private
     # @rbs () -> bool
-    def leaving? = code == "LEAVING"
+    def stopping? = message.start_with?("LEAVING This node is stopping")
 
     # Whether the node works, but has no room for the command now.
     # @api private
-    def busy? = %w[OOM TRYAGAIN].include?(code) || (code == "NOREPL" && message.include?("out of memory"))
+    # @rbs () -> bool
+    def full? = %w[OOM MISCONF].include?(code) || (code == "NOREPL" && message.include?("out of memory"))
 
     # Whether the command may have been executed despite the error. Repeat ADDJOB only with a key then.
-    def uncertain? = %w[NOREPL INCOMPLETE].include?(code) || message.start_with?("ERR the leader has failed")
+    def uncertain? = !full? && message.start_with?("NOREPL", "INCOMPLETE", "ERR the leader has failed")
 
     # Whether the command was not executed, and this node may take it in a moment.
     # @api private
@@ -50,7 +46,7 @@ module Disqo
 
     # Whether the command or the user's rights are wrong, so that repeating it does not help.
     # @api private
-    def permanent? = !outage? && !%w[OOM PAUSED MAXLEN].include?(code)
+    def permanent? = !outage? && !full? && !%w[PAUSED MAXLEN].include?(code)
 
     private
 

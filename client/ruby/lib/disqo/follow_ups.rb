@@ -72,8 +72,7 @@ module Disqo
     # A full node is no outage: if all handlers waited for memory or disk space, none would free it.
     # @rbs (String | Error) -> bool
     def outage?(result)
-      return false if !result.is_a?(Error) || result.disk_full?
-      return true unless result.is_a?(Refused)
+      return result.is_a?(Error) unless result.is_a?(Refused)
 
       result.outage? && !result.message.match?(/\ANOREPL .*memory/)
     end
@@ -84,10 +83,9 @@ module Disqo
     # The refusal of a job without followup is the application's error, unless a disk is full.
     # @rbs (String | Error, Hash[Symbol, untyped]) -> bool
     def obstacle?(result, options)
-      return true if result.is_a?(Error) && result.disk_full?
       return false if !result.is_a?(Refused) || result.permanent? || outage?(result)
 
-      options.fetch(:followup, false)
+      result.code == "MISCONF" || options.fetch(:followup, false)
     end
   end
   private_constant :FollowUps

@@ -1,9 +1,10 @@
 # frozen_string_literal: true
 
 require_relative "connection"
+require_relative "pool"
 
 module Disqo
-  # Node is one node of the cluster, with its idle connections. It is safe for concurrent use.
+  # Node is one node of the cluster, with its connections. It is safe for concurrent use.
   class Node
     attr_reader :url, :options, :process_name
 
@@ -16,7 +17,7 @@ module Disqo
       @url = url
       @options = options
       @process_name = process_name
-      @idle = {}
+      @pools = {} # by the ID of a process
       @mutex = Mutex.new
     end
 
@@ -26,63 +27,71 @@ module Disqo
     # the connection. If it returns true, no other command uses that connection until it is released.
     #
     # With on, it uses that connection if it is still open. The caller must have kept it in this way.
-    def run(commands, limit, certain: false, within: nil, on: nil)
-      connection = on&.ready?(certain) ? on : take(limit, certain)
+    # With patient, the call has no other address, so it waits for the end of a short pause between attempts to connect.
+    def run(commands, limit, certain: false, patient: false, on: nil)
+      connection = on&.ready?(certain) ? on : take(limit, certain, patient)
       begin
-        replies = connection.run(commands, within: within)
+        replies = connection.run(commands, limit)
       rescue Unanswered => e
         raise if certain || e.cause.is_a?(Redis::TimeoutError)
 
         connection = reconnect(limit, e)
-        replies = connection.run(commands, within: within)
+        replies = connection.run(commands, limit)
       end
       release(connection) unless block_given? && yield(replies, connection)
       replies
     end
 
-    def release(connection)
-      @mutex.synchronize { idle(connection.limit, connection.pid) << connection } unless connection.closed?
-    end
+    # Raises an Error unless the node answers within so many seconds. The connection stays for the next call.
+    # @rbs (Numeric) -> void
+    def probe(limit) = release(take(limit, true, true))
 
-    def close
-      @mutex.synchronize do
-        # Closing a TLS connection of the parent process would end it there too.
-        @idle[Process.pid]&.each_value { |connections| connections.each(&:close) }
-        @idle.clear
-      end
-    end
+    def release(connection) = pool(connection.pid).release(connection)
+
+    # Whether the last attempt to connect has timed out.
+    # @rbs () -> bool
+    def silent? = pool.silent?
+
+    # Lets a load balancer choose another node: see Pool#start_over.
+    # @rbs () -> void
+    def start_over = pool.start_over
+
+    def close = pool.close
 
     private
 
-    # A child process must not use the connections of its parent.
-    def idle(limit, pid = Process.pid) = (@idle[pid] ||= {})[limit] ||= []
+    # A child process must neither use nor close the connections of its parent.
+    # @rbs (?Integer) -> Pool
+    def pool(pid = Process.pid)
+      @pools[pid] || @mutex.synchronize { @pools[pid] ||= Pool.new(address) { Connection.new(self) } }
+    end
 
     # If the connection that was used last has ended, the older ones are not worth a check, which may take time.
-    def take(limit, certain)
-      connection = @mutex.synchronize { idle(limit).pop } or return connect(limit)
+    def take(limit, certain, patient)
+      connection = connect(limit, patient)
       return connection if !connection.stale? && connection.ready?(certain)
 
       connection.close unless connection.closed?
-      @mutex.synchronize { idle(limit).slice!(0..) }.each(&:close)
-      connect(limit)
+      close
+      connect(limit, patient)
     end
 
     # The node may have restarted, or a load balancer may have cut the connection. If not, the first error counts,
     # because it says that the commands were sent.
     def reconnect(limit, error)
-      take(limit, true)
+      take(limit, true, false)
     rescue Unreachable
       raise error, cause: error.cause
     end
 
     # A load balancer accepts a connection, and closes it if the node of its choice is down.
-    def connect(limit)
-      Connection.new(self, limit)
+    def connect(limit, patient)
+      pool.take(limit, patient)
     rescue Unreachable => e
       closed = [Redis::ConnectionError, OpenSSL::SSL::SSLError, Errno::ECONNRESET].any? { e.cause.is_a?(_1) }
-      raise unless closed || (e.cause.is_a?(Refused) && e.cause.leaving?)
+      raise unless closed || (e.cause.is_a?(Refused) && e.cause.stopping?)
 
-      Connection.new(self, limit)
+      pool.take(limit, true)
     end
   end
   private_constant :Node

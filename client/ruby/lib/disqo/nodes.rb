@@ -12,16 +12,15 @@ module Disqo
   # answered a probe. Probes run in threads, so calls do not wait for one frozen or unreachable node after another.
   class Nodes
     DEFAULT_PORT = 7711
-    LONGEST_PAUSE = 10 # seconds until a lost node is tried again
-    NEWS_AGAIN = 8     # failures in a row after which there is another line in the log
+    LONGEST_PAUSE = 3  # seconds until a lost node is tried again, so that its clients return soon after a fault
+    NEWS_AGAIN = 32    # failures in a row after which there is another line in the log
     LIST_LIMIT = 1     # seconds for the reply to HELLO
     LIST_AGAIN = 10    # seconds until the next one: nodes are added and replaced while a client runs
     PROBE_LIMIT = 2    # seconds for the reply to a probe
     PROBE_POLL = 0.01  # seconds between two looks at the running probes
-    SILENT_PAUSE_MAX = 60 # seconds for which a node that keeps timing out is avoided
     FIRST_PROBE_WAIT = 0.1 # seconds for which a call with spread waits for the first answer of its best node
     HELLO = %w[HELLO].freeze
-    private_constant :PROBE_LIMIT, :PROBE_POLL, :SILENT_PAUSE_MAX, :FIRST_PROBE_WAIT, :HELLO
+    private_constant :PROBE_LIMIT, :PROBE_POLL, :FIRST_PROBE_WAIT, :HELLO
 
     # What is known about a node: failures in a row, when it may be used again, when it is asked for the others,
     # whether it is in doubt, and the thread of its last probe.
@@ -40,6 +39,9 @@ module Disqo
 
     # @rbs () -> bool
     def spread? = !@ranks.nil?
+
+    # @rbs () -> Integer
+    def size = @states.size
 
     # The nodes that may be used now. If there are none, the one whose turn is next.
     def usable
@@ -82,7 +84,7 @@ module Disqo
 
         news = (state.failures % NEWS_AGAIN).zero?
         state.failures += 1
-        state.not_before = Timing.now + pause(state.failures, silent)
+        state.not_before = Timing.now + (silent ? LONGEST_PAUSE : Timing.pause(state.failures, LONGEST_PAUSE))
         state.list_at = 0
         state.in_doubt ||= silent
         node.close if silent # each idle connection would time out too
@@ -91,9 +93,9 @@ module Disqo
       end
     end
 
-    # Notes that a node works. From time to time, asks it for the others, on one of its connections with this limit.
+    # Notes that a node works. From time to time, asks it for the others.
     # With ask: false, that is left to the errands of a later call.
-    def answered(node, limit = LIST_LIMIT, ask: true)
+    def answered(node, ask: true)
       due = @mutex.synchronize do
         next unless (state = state(node))
 
@@ -104,7 +106,7 @@ module Disqo
       end
       return unless due
 
-      refresh(node) { hello(node, limit) } if ask || !@discover
+      refresh(node) { hello(node) } if ask || !@discover
     end
 
     # Returns the HELLO that asks this node for the others, if that is due.
@@ -142,7 +144,7 @@ module Disqo
       unless @met
         @met = true
         node = usable.first
-        list(node, hello(node, LIST_LIMIT))
+        list(node, hello(node))
       end
       @mutex.synchronize { untried_favorite&.then { |s| start_probe(s) } }&.join(FIRST_PROBE_WAIT)
     end
@@ -155,11 +157,11 @@ module Disqo
       best unless present && @ranks.of(present.node) <= @ranks.of(best.node)
     end
 
-    # With spread: closes the idle connections to the nodes that the client has left.
+    # With spread: closes the idle connections to the nodes that the client has left. An avoided node keeps them.
     # @rbs (Node) -> void
     def close_idle(used)
       @mutex.synchronize do
-        left = @states.select { |s| s.list_at <= Timing.now && !s.node.equal?(used) } - ready.first(1)
+        left = @states.select { |s| [s.list_at, s.not_before].max <= Timing.now && !s.node.equal?(used) } - ready.first(1)
         left.each { |s| s.node.close }
       end
     end
@@ -171,10 +173,6 @@ module Disqo
     end
 
     def ranking = ready | @states.sort_by(&:not_before)
-
-    def pause(failures, silent)
-      silent ? [failures * LONGEST_PAUSE, SILENT_PAUSE_MAX].min : Timing.pause(failures, LONGEST_PAUSE)
-    end
 
     # Starts probes of the nodes that are left for a call, and returns their states. An address that has just timed out
     # is among them, because a load balancer may choose another node. If a node has answered, no failed one is awaited.
@@ -194,7 +192,7 @@ module Disqo
       end
     end
 
-    # The thread ends with the timeouts of its connection. After a fork, it is not alive in the child.
+    # The thread ends with the limit of its probe. After a fork, it is not alive in the child.
     def start_probe(state)
       state.probe = Thread.new { probe(state) } unless state.probe&.alive?
     end
@@ -209,7 +207,7 @@ module Disqo
     end
 
     def answers?(node)
-      Connection.new(node, PROBE_LIMIT).close
+      node.probe(PROBE_LIMIT)
       true
     rescue Error => e
       e.is_a?(Refused) # a wrong login, which the next call reports
@@ -228,9 +226,9 @@ module Disqo
       close_idle(node) if @ranks
     end
 
-    # @rbs (Node, Numeric) -> untyped
-    def hello(node, limit)
-      node.run([HELLO], limit, within: LIST_LIMIT).first
+    # @rbs (Node) -> untyped
+    def hello(node)
+      node.run([HELLO], LIST_LIMIT).first
     rescue Error
       nil # it is asked again later
     end

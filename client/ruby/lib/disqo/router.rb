@@ -8,7 +8,6 @@ module Disqo
   # replies instead of raising them. A limit is the time in seconds for one node's reply.
   class Router
     LONGEST_PAUSE = 1 # seconds before a command is repeated
-    SLOW_FAILURE = 1  # seconds after which a failure to connect counts as a timeout
     UNASKED = Unreachable.new.freeze # stands for a reply until a node has been asked
 
     # @rbs (Nodes, Settings, Logger) -> void
@@ -52,20 +51,21 @@ module Disqo
     def ask(node, commands, limit, certain: false, tried: [], on: nil, &block)
       started = Timing.now
       adding = commands.last.first == "ADDJOB"
+      patient = tried.size + 1 >= @nodes.size
       replies = if adding
-                  run_with_errands(node, commands, limit, certain)
+                  run_with_errands(node, commands, limit, certain, patient)
                 else
-                  node.run(commands, limit, certain: certain, on: on, &block)
+                  node.run(commands, limit, certain: certain, patient: patient, on: on, &block)
                 end
-      repeat_after_leaving(node, commands, replies, limit, certain, tried, &block) if replies.any?(Refused)
+      repeat_at_balancer(node, commands, replies, limit, certain, tried, &block) if replies.any?(Refused)
       if replies.all? { |reply| reply.is_a?(Refused) && reply.elsewhere? }
         raise Unreachable, "#{node.address}: #{replies.first.message}"
       end
 
-      @nodes.answered(node, limit, ask: !adding)
+      @nodes.answered(node, ask: !adding)
       replies
     rescue Error => e
-      silent = !replies && Timing.now - started >= (e.is_a?(Unanswered) ? limit : SLOW_FAILURE)
+      silent = !replies && (e.is_a?(Unanswered) ? Timing.now - started >= limit : node.silent?)
       broke_once = certain && e.is_a?(Unanswered) && !silent # the next call reconnects to the same address
       avoid(node, e, silent) unless broke_once || e.is_a?(Refused)
       Array.new(commands.size, e)
@@ -94,22 +94,23 @@ module Disqo
     private
 
     # The errands go first, so that the reply to an ADDJOB never depends on a later one.
-    # @rbs (Node, Array[Array[untyped]], Numeric, bool) -> Array[untyped]
-    def run_with_errands(node, commands, limit, certain)
+    # @rbs (Node, Array[Array[untyped]], Numeric, bool, bool) -> Array[untyped]
+    def run_with_errands(node, commands, limit, certain, patient)
       errands = @nodes.errands(node) + @settings.errands
-      replies = node.run(errands.map(&:words) + commands, limit, certain: certain)
+      replies = node.run(errands.map(&:words) + commands, limit, certain: certain, patient: patient)
       errands.each { |errand| errand.on_reply.call(replies.shift) }
       replies
     end
 
-    # The last configured address may be a load balancer, which chooses another node for a new connection. So the
-    # commands that get LEAVING there are sent once more, and their replies are replaced.
+    # The address may be a load balancer, which chooses another node for a new connection. So the commands that its node
+    # has sent away are sent once more, and their replies are replaced.
     # @rbs (Node, Array[Array[untyped]], Array[untyped], Numeric, bool, Array[Node]) -> void
-    def repeat_after_leaving(node, commands, replies, limit, certain, tried, &block)
-      left = replies.each_index.select { |i| replies[i].is_a?(Refused) && replies[i].leaving? }
-      return unless left.any? && @nodes.last_configured?(node, tried)
+    def repeat_at_balancer(node, commands, replies, limit, certain, tried, &block)
+      left = replies.each_index.select { |i| replies[i].is_a?(Refused) && replies[i].elsewhere? }
+      stops = left.any? { |i| replies[i].stopping? }
+      return unless left.any? && @nodes.last_configured?(node, stops ? tried : [])
 
-      node.close
+      stops ? node.close : node.start_over
       again = run_again(node, left.map { |i| commands[i] }, limit, certain, &block)
       again.zip(left) { |reply, i| replies[i] = reply }
     end
@@ -117,7 +118,7 @@ module Disqo
     # An error concerns only these commands. If the address cannot be reached, their earlier replies hold.
     # @rbs (Node, Array[Array[untyped]], Numeric, bool) -> Array[untyped]
     def run_again(node, commands, limit, certain, &block)
-      node.run(commands, limit, certain: certain, &block)
+      node.run(commands, limit, certain: certain, patient: true, &block)
     rescue Unreachable
       []
     rescue Error => e
@@ -128,7 +129,7 @@ module Disqo
     def silence = Unreachable.new("no node answers: #{@nodes.ranked.map(&:address).join(', ')}")
 
     # @rbs (untyped) -> bool
-    def final?(reply) = reply.is_a?(Refused) ? reply.code != "OOM" : !reply.is_a?(Error)
+    def final?(reply) = reply.is_a?(Refused) ? !reply.full? : !reply.is_a?(Error)
 
     # Each node gets the pending commands that no earlier one has taken. Returns those that are worth another round.
     # @rbs (Array[Array[untyped]], Array[Integer], Array[untyped], Numeric, bool) -> Array[Integer]
@@ -158,7 +159,7 @@ module Disqo
     def says_less?(reply, earlier)
       return reply.is_a?(Error) && !uncertain?(reply) if uncertain?(earlier)
 
-      reply.is_a?(Unreachable) && (earlier.is_a?(Refused) || earlier.disk_full?)
+      reply.is_a?(Unreachable) && earlier.is_a?(Refused)
     end
 
     # @rbs (untyped) -> bool
@@ -176,7 +177,7 @@ module Disqo
       case reply
       when Unreachable then true
       when Unanswered then repeat
-      when Refused then reply.elsewhere? || reply.busy? || repeat_here?(reply, repeat)
+      when Refused then reply.elsewhere? || reply.full? || repeat_here?(reply, repeat)
       end
     end
 

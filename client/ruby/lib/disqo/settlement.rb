@@ -100,7 +100,7 @@ module Disqo
     private
 
     # Sends a command that has an alternative. It raises an Error as soon as repeating it is unlikely to help.
-    def offer(command, *options, token: true) = persist(command, options, token: token, final: %w[OOM])
+    def offer(command, *options, token: true) = persist(command, options, token: token, final: %w[OOM MISCONF])
 
     # Returns nil if the job keeps its priority.
     def promote(priority)

@@ -52,8 +52,9 @@ module Disqo
       end
 
       # @rbs (Numeric) -> void
-      def read_timeout=(seconds)
+      def timeout=(seconds)
         @client.connection.timeout = seconds
+        @client.connection.write_timeout = seconds if @client.connection.respond_to?(:write_timeout=)
       end
 
       private
@@ -84,8 +85,8 @@ module Disqo
       end
 
       # @rbs (Numeric) -> void
-      def read_timeout=(seconds)
-        @client.read_timeout = seconds
+      def timeout=(seconds)
+        @client.read_timeout = @client.write_timeout = seconds
       end
 
       private
