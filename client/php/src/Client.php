@@ -323,7 +323,7 @@ final class Client
         array_push($options, ...($replace ? ['REPLACE'] : []), ...($followUp ? ['FOLLOWUP'] : []));
         $repeat = $repeat || ($unique !== null && !$replace);
         $job = fn (string $body): array => ['ADDJOB', $queue, $body, (int) ceil($timeout * 1000), ...$options];
-        $submit = fn (): array => $this->submit(array_map($job, $bodies), $timeout, $repeat, $followUp);
+        $submit = fn (): array => $this->submit(array_map($job, $bodies), $timeout, $repeat);
         return $this->queueSettings->refreshDuring($queue, $submit);
     }
 
@@ -480,7 +480,7 @@ final class Client
     {
         $call = fn (Node $node): mixed => $node->callAsWorker([$command, $delivery, ...$options], $limit);
         try {
-            return (int) $this->failover->run($call, worker: true, limit: $limit);
+            return (int) $this->failover->run($call, limit: $limit);
         } catch (Refused $e) {
             return $e->class() === 'NOJOB' ? 0 : throw $e;
         }
@@ -527,27 +527,40 @@ final class Client
      */
     private function cancelAll(array $ids): bool
     {
-        return $this->submit([['DELJOB', ...$ids, 'UNFINISHED', 'CLUSTER']], 0.0, false, false)[0] > 0;
+        return $this->submit([['DELJOB', ...$ids, 'UNFINISHED', 'CLUSTER']], 0.0, false)[0] > 0;
     }
 
     /**
-     * Sends commands that are not safe to repeat, such as ADDJOB, in one batch.
+     * Sends commands that are not safe to repeat, such as ADDJOB, in one batch. If a node refuses some of them, only
+     * those are sent again.
      *
      * @param list<list<string|int>> $commands
      * @return list<string|int>
      */
-    private function submit(array $commands, float $timeout, bool $repeat, bool $followUp): array
+    private function submit(array $commands, float $timeout, bool $repeat): array
     {
-        $send = function (Node $node) use ($commands, $timeout, $repeat): array|Refused {
-            try {
-                return $node->batch($commands, $timeout + self::ANSWER_TIME);
-            } catch (Refused $e) { // the other jobs may have been added, so repeating the batch can duplicate them
-                $allowed = $repeat && Remedy::for($e)->isOutage();
-                return count($commands) === 1 || $allowed ? throw $e : $e;
+        $replies = array_fill(0, count($commands), null);
+        $send = function (Node $node) use (&$commands, &$replies, $timeout): void {
+            $answers = $node->batch(array_values($commands), $timeout + self::ANSWER_TIME);
+            $answers = array_combine(array_keys($commands), $answers);
+            $replies = array_replace($replies, $answers);
+            $errors = array_filter($answers, fn (mixed $answer): bool => $answer instanceof Refused);
+            $commands = array_intersect_key($commands, $errors);
+            usort($errors, fn (Refused $a, Refused $b): int => self::gravity($b) <=> self::gravity($a));
+            if ($errors !== []) {
+                throw $errors[0];
             }
         };
-        $reply = $commands === [] ? [] : $this->failover->run($send, $repeat, $followUp, $timeout ?: self::ANSWER_TIME);
-        return $reply instanceof Refused ? throw $reply : $reply;
+        if ($commands !== []) {
+            $this->failover->run($send, $repeat, $timeout ?: self::ANSWER_TIME);
+        }
+        return $replies;
+    }
+
+    /** The gravest error of a batch decides how it goes on. */
+    private static function gravity(Refused $error): int
+    {
+        return $error->mayHaveRun() ? 2 : (int) !$error->isTransient();
     }
 
     private static function unlessEmpty(?string $setting): ?string
@@ -559,7 +572,7 @@ final class Client
     private function await(Closure $command): mixed
     {
         try {
-            return $this->failover->run($command, worker: true, repeatFor: Backoff::FIRST_PAUSE);
+            return $this->failover->run($command, repeatFor: Backoff::FIRST_PAUSE);
         } catch (Refused $e) {
             throw $e->isTransient() || $e->mayHaveRun() ? new Unreachable($e->getMessage(), 0, $e) : $e;
         }

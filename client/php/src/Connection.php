@@ -72,9 +72,12 @@ final class Connection
     public static function open(string $url, array $tls, float $limit): self
     {
         $context = stream_context_create(['socket' => ['tcp_nodelay' => true], 'ssl' => $tls]);
-        $socket = Quietly::run(fn (): mixed => stream_socket_client($url, timeout: $limit, context: $context), $why);
+        $code = 0;
+        $socket = Quietly::run(function () use ($url, $limit, $context, &$code): mixed {
+            return stream_socket_client($url, $code, timeout: $limit, context: $context);
+        }, $why);
         return $socket === false
-            ? throw new Unreachable('no connection', 0, new RuntimeException($why ?? 'the TLS handshake failed'))
+            ? throw new Unreachable('no connection', 0, new RuntimeException($why ?? 'the TLS handshake failed', $code))
             : new self($socket);
     }
 
@@ -129,13 +132,17 @@ final class Connection
         $this->write($text, $limit);
     }
 
-    /** Returns the next reply. */
-    public function receive(float $limit): mixed
+    /**
+     * Returns the next reply.
+     *
+     * @param bool $whole whether an array keeps its errors as elements. Otherwise the last error stands for it
+     */
+    public function receive(float $limit, bool $whole = false): mixed
     {
         $this->setTimeout($limit);
-        return Quietly::run(function (): mixed {
+        return Quietly::run(function () use ($whole): mixed {
             $this->skipPongs();
-            return $this->reply($this->line());
+            return $this->reply($this->line(), $whole);
         });
     }
 
@@ -194,14 +201,14 @@ final class Connection
         }
     }
 
-    private function reply(string $line): mixed
+    private function reply(string $line, bool $whole = false): mixed
     {
         $value = $this->value($line);
         $error = $this->error;
         $this->error = null;
         $this->repliedAt = Clock::now();
         $this->repliedAtByWall = microtime(true);
-        return $error ?? $value;
+        return $whole ? $value : $error ?? $value;
     }
 
     /** Reads the rest of the value that begins with a line. */
@@ -222,8 +229,7 @@ final class Connection
                 }
                 return $values;
             case '-':
-                $this->error = new Refused($rest);
-                return false;
+                return $this->error = new Refused($rest);
             default:
                 throw $this->failure('the reply is not in the Redis protocol');
         }

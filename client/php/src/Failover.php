@@ -14,7 +14,7 @@ use Closure;
 final class Failover
 {
     /** After so many failures of a node in a row, there is another line about it. */
-    private const NEWS_AGAIN = 8;
+    private const NEWS_AGAIN = 32;
 
     public function __construct(
         private readonly Nodes $nodes,
@@ -30,22 +30,16 @@ final class Failover
      *
      * @param Closure(Node): mixed $command
      * @param bool $repeat whether the command may run twice
-     * @param bool $worker whether a node that lacks memory or disk space is passed over
      * @param float $repeatFor seconds for which the command is repeated at a healthy node that cannot run it yet
      * @param float $limit the longest wait for a new connection, in seconds
      */
-    public function run(
-        Closure $command,
-        bool $repeat = true,
-        bool $worker = false,
-        float $repeatFor = 0.0,
-        float $limit = INF,
-    ): mixed {
+    public function run(Closure $command, bool $repeat = true, float $repeatFor = 0.0, float $limit = INF): mixed
+    {
         if ($this->nodes->needsList) {
-            $this->atFirst(static fn () => null, true, $worker, $repeatFor, $limit);
+            $this->atFirst(static fn () => null, true, $repeatFor, $limit);
         }
         $this->tryBetterNode($limit);
-        return $this->atFirst($command, $repeat, $worker, $repeatFor, $limit);
+        return $this->atFirst($command, $repeat, $repeatFor, $limit);
     }
 
     /** With spread, connects to a node whose rank is better than that of all nodes that are known to work. */
@@ -57,20 +51,22 @@ final class Failover
         }
         try {
             $this->at($node, static fn () => null, greeting: min($limit, $this->connectTimeout));
+            $this->nodes->spread->reached($node);
         } catch (DisqoException) {
-            if ($node->timedOut && !$node->hasAnswered && $limit >= $this->connectTimeout) {
+            if ($node->timedOut && !$node->paused && !$node->hasAnswered && $limit >= $this->connectTimeout) {
                 $this->nodes->spread->timedOut($node);
             }
         }
     }
 
     /** @param Closure(Node): mixed $command */
-    private function atFirst(Closure $command, bool $repeat, bool $worker, float $repeatFor, float $limit): mixed
+    private function atFirst(Closure $command, bool $repeat, float $repeatFor, float $limit): mixed
     {
         $until = $uncertain = $refused = null;
+        $sentAway = [];
         $nodes = $this->nodes->inOrder();
         foreach ($this->nodes->leftFor($nodes[0]) as $node) {
-            $node->disconnect();
+            $node->disconnectIfUnused();
         }
         foreach ($nodes as $position => $node) {
             if ($refused !== null && $node->isAvoided() && $node->timedOut) {
@@ -86,6 +82,7 @@ final class Failover
                 } catch (DisqoException $e) {
                     $remedy = Remedy::for($e);
                     $uncertain = $remedy === Remedy::RepeatWithKey ? $e : $uncertain;
+                    $refused = $e instanceof Refused ? $e : $refused;
                 }
                 $repeats = $remedy === Remedy::RepeatHere || ($repeat && $remedy === Remedy::RepeatWithKey);
                 if (!$repeats || !$e instanceof Refused || Clock::now() >= $until) {
@@ -93,12 +90,15 @@ final class Failover
                 }
                 Clock::sleep(min($pause, $until - Clock::now()));
             }
-            if ($worker && $remedy === Remedy::OtherNodeUnlessProducer) {
-                $this->lost($node, $e, 0.0);
-            } elseif (!$repeats && $remedy !== Remedy::OtherNode) {
+            if (!$repeats && $remedy !== Remedy::OtherNode && $remedy !== Remedy::NodeWithRoom) {
                 throw $uncertain ?? $e;
             }
-            $refused = $e instanceof Refused ? $e : $refused;
+            if ($node->sentAway) {
+                $sentAway[] = [$node, $e];
+            }
+        }
+        foreach ($sentAway as [$node, $error]) {
+            $node->attempts()->sentAway($error);
         }
         throw $uncertain ?? $refused
             ?? new Unreachable('no node can be used: ' . implode(', ', $this->nodes->addresses()), 0, $e);
@@ -109,24 +109,23 @@ final class Failover
      *
      * @param Closure(Node): mixed $command
      * @param ?float $greeting seconds for each step of connecting
-     * @param list<Node> $later the nodes that would be tried next
+     * @param ?list<Node> $later the nodes that would be tried next; null: the command is only for this one
      */
     public function at(
         Node $node,
         Closure $command,
         bool $repeat = true,
         ?float $greeting = null,
-        array $later = [],
+        ?array $later = null,
     ): mixed {
         $start = Clock::now();
-        $this->nodes->trying($node);
         try {
             $reply = $this->reconnecting($node, $command, $repeat, $greeting ?? $this->connectTimeout, $later);
         } catch (DisqoException $e) {
             if ($e instanceof Refused && Remedy::for($e) !== Remedy::OtherNode) {
                 $this->nodes->answered($node);
-            } else {
-                $this->lost($node, $e, $node->timedOut ? Clock::now() - $start : 0.0);
+            } elseif (!$node->paused) {
+                $this->lost($node, $e, $node->timedOut ? min(Clock::now() - $start, $this->connectTimeout) : 0.0);
             }
             throw $e;
         }
@@ -136,32 +135,39 @@ final class Failover
 
     /**
      * Replaces a broken connection once: a load balancer may have cut it, or the node has restarted. So it does if
-     * ADDJOB gets LEAVING at the last configured address, which may be a load balancer with other nodes behind it.
+     * the client is sent away at a configured address that may be a load balancer, with other nodes behind it.
      *
-     * @param list<Node> $later
+     * @param ?list<Node> $later
      */
-    private function reconnecting(Node $node, Closure $command, bool $repeat, float $greeting, array $later): mixed
+    private function reconnecting(Node $node, Closure $command, bool $repeat, float $greeting, ?array $later): mixed
     {
         try {
-            return $this->attempt($node, $command, $greeting);
+            return $this->attempt($node, $command, $greeting, $later === []);
         } catch (Unanswered | Unreachable $first) {
             $isSafe = $repeat || $first instanceof Unreachable;
-            $isLastConfigured = $node->expectedId === null && !in_array(null, array_column($later, 'expectedId'), true);
-            $mayHelp = $node->broke || ($node->leaving && $isLastConfigured);
+            $configuredLater = in_array(null, array_column($later ?? [], 'expectedId'), true);
+            $isLastConfigured = $node->expectedId === null && !$configuredLater;
+            $mayHelp = match (true) {
+                $node->broke => true,
+                $node->stops => $isLastConfigured,
+                default => $node->sentAway && $this->nodes->isOnlyConfigured($node) && $node->startOver(),
+            };
             if (!$mayHelp || !$isSafe) {
                 throw $first;
             }
         }
         try {
-            return $this->attempt($node, $command, $greeting);
+            return $this->attempt($node, $command, $greeting, $isLastConfigured);
         } catch (Unreachable $e) {
+            $node->paused = false; // it has failed in this call
             throw $first instanceof Unanswered ? $first : $e;
         }
     }
 
-    private function attempt(Node $node, Closure $command, float $greeting): mixed
+    /** @param bool $patient see Node::connect() */
+    private function attempt(Node $node, Closure $command, float $greeting, bool $patient): mixed
     {
-        if ($node->connect($greeting)) {
+        if ($node->connect($greeting, $patient)) {
             $this->nodes->learn($node->hello); // now, because the node may fail during the command
         }
         return $node->listAt > Clock::now() ? $command($node) : $this->discovering($node, $command);

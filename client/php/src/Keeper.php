@@ -70,6 +70,9 @@ final class Keeper
     private bool $saidLost = false;
     private bool $waits = false;
 
+    /** Seconds that a WORKING gets at least. They double after a timeout, so that a slow node is heard in the end. */
+    private float $patience = self::AGAIN;
+
     private ?string $text = null; // the progress that each WORKING carries
     private float $nextText = 0.0; // when the text may change
 
@@ -294,7 +297,7 @@ final class Keeper
         $this->client->keepHeld();
         $asked = Clock::now();
         $left = ($this->until ?? $this->got + self::SHORTEST) - $asked;
-        $limit = min(max(self::AGAIN, $left / 2), Client::ANSWER_TIME);
+        $limit = min(max($this->patience, $left / 2), Client::ANSWER_TIME);
         $options = $this->text === null ? [] : ['PROGRESS', $this->text];
         try {
             $seconds = $this->client->tell('WORKING', $this->id, $options, $limit);
@@ -302,9 +305,11 @@ final class Keeper
             $this->refused($e);
             return;
         } catch (DisqoException) {
+            $this->patience = Clock::now() - $asked >= $limit ? 2 * $limit : $this->patience;
             $this->again();
             return;
         }
+        $this->patience = max(self::AGAIN, 2 * (Clock::now() - $asked));
         if ($seconds > 0) {
             $this->until = $asked + $seconds;
             $this->next = $asked + min($seconds / self::PARTS, self::LONGEST_BEAT);

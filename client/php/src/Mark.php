@@ -5,41 +5,81 @@ declare(strict_types=1);
 namespace Disqo;
 
 /**
- * Tells the user's other processes that an address has timed out, so that not every web request waits for it.
+ * A note about an address that holds for some seconds. The user's other processes see it too, so that not every web
+ * request must find out for itself that a node has failed.
  *
- * The mark is an empty directory among the temporary files: creating one is atomic, and follows no symbolic link.
- * It only affects the order of addresses, so a client also works where it cannot be written.
+ * It is a file in a private directory among the temporary files. If that cannot be written, only this object has it.
  *
  * @internal
  */
-final class AvoidMark
+final class Mark
 {
-    private const SECONDS = 15;
-
+    private readonly string $directory;
     private readonly string $path;
 
-    public function __construct(string $address, private readonly int $seconds = self::SECONDS)
+    /** The content, if it is not in the file. */
+    private ?string $unshared = null;
+
+    public function __construct(string $name)
     {
         $user = function_exists('posix_geteuid') ? posix_geteuid() : '';
-        $this->path = sys_get_temp_dir() . "/disqo-avoid-$user-" . sha1($address);
+        $this->directory = sys_get_temp_dir() . "/disqo-marks-$user";
+        $this->path = "$this->directory/" . hash('sha256', $name);
     }
 
-    /** Returns 0 if the mark has expired, and null if there is none. */
-    public function secondsLeft(): ?int
+    /**
+     * Returns null if there is no mark. The seconds that are left are 0 if it has expired.
+     *
+     * @return ?array{left: float, at: float, note: array<string, scalar>}
+     */
+    public function read(): ?array
     {
-        clearstatcache();
-        $setAt = Quietly::run(fn (): mixed => filemtime($this->path));
-        return $setAt === false ? null : max(0, $this->seconds - abs(time() - $setAt));
+        $read = fn (): mixed => $this->isPrivate() ? file_get_contents($this->path) : false;
+        $mark = json_decode($this->unshared ?? (string) Quietly::run($read), true);
+        if (!isset($mark['at'], $mark['seconds'], $mark['note'])) {
+            return null;
+        }
+        return ['left' => max(0.0, $mark['seconds'] - abs(microtime(true) - $mark['at']))] + $mark;
     }
 
-    public function set(): void
+    /** @param array<string, scalar> $note */
+    public function set(float $seconds, array $note = []): void
     {
-        $this->clear();
-        Quietly::run(fn (): bool => mkdir($this->path, 0700));
+        $mark = ['at' => microtime(true), 'seconds' => $seconds, 'note' => $note];
+        $content = (string) json_encode($mark, JSON_INVALID_UTF8_SUBSTITUTE);
+        $this->unshared = Quietly::run(fn (): bool => $this->write($content)) ? null : $content;
     }
 
     public function clear(): void
     {
-        Quietly::run(fn (): bool => rmdir($this->path));
+        $this->unshared = null;
+        Quietly::run(fn (): bool => $this->isPrivate() && unlink($this->path));
+    }
+
+    /** Replaces the file in one step, so that readers need no lock. */
+    private function write(string $content): bool
+    {
+        mkdir($this->directory, 0700);
+        if (!$this->isPrivate()) {
+            return false;
+        }
+        $draft = "$this->path-" . getmypid();
+        $isWritten = file_put_contents($draft, $content) === strlen($content) && rename($draft, $this->path);
+        if (!$isWritten) {
+            unlink($draft);
+        }
+        return $isWritten;
+    }
+
+    /** Another user must not be able to keep this one from a node. On Windows, each user has a temporary directory. */
+    private function isPrivate(): bool
+    {
+        clearstatcache();
+        $status = lstat($this->directory);
+        if ($status === false || PHP_OS_FAMILY === 'Windows') {
+            return $status !== false;
+        }
+        $isOwn = !function_exists('posix_geteuid') || $status['uid'] === posix_geteuid();
+        return $isOwn && ($status['mode'] & 0o170777) === 0o040700; // a directory, and no link to one
     }
 }

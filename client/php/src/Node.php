@@ -19,6 +19,9 @@ final class Node
     /** For so many seconds after a reply, ADDJOB needs no PING to see that the node is not frozen. */
     private const JUST_ANSWERED = 0.05;
 
+    /** Seconds until a client that is sent away gives up another connection for that reason. */
+    private const START_OVER_AGAIN = 5.0;
+
     /** The node that must answer at a discovered address; null at a configured one. */
     public ?string $expectedId = null;
 
@@ -32,8 +35,14 @@ final class Node
     public bool $timedOut = false;
     public bool $broke = false;
 
-    /** Whether the last attempt was an ADDJOB that got LEAVING. */
-    public bool $leaving = false;
+    /** Whether the last attempt was an ADDJOB at a node that stops. */
+    public bool $stops = false;
+
+    /** Whether the last attempt got LEAVING or LOADING on a connection that stays open. */
+    public bool $sentAway = false;
+
+    /** Whether the last attempt was left out, because it is not yet time to connect again. */
+    public bool $paused = false;
 
     /** Whether the node has answered, and not failed since. */
     public bool $works = false;
@@ -41,9 +50,8 @@ final class Node
     /** Whether it has ever answered. Then a timeout does not mean that its address is out of reach. */
     public bool $hasAnswered = false;
 
-    /** How many times in a row the node did not answer, and how many of those were timeouts. */
+    /** How many times in a row the node did not answer. */
     public int $failures = 0;
-    public int $timeouts = 0;
 
     /** Do not use the node before this time, in seconds of Clock. */
     public float $notUntil = 0.0;
@@ -51,6 +59,8 @@ final class Node
     /** When the node is asked for the other ones again, in seconds of Clock. 0: it failed or was never used. */
     public float $listAt = 0.0;
 
+    private ?Attempts $attempts = null;
+    private float $startedOver = -INF;
     private ?Connection $connection = null;
 
     /** The connection that no command uses: see setAside(). */
@@ -93,13 +103,32 @@ final class Node
         return $this->expectedId !== null && !$this->works;
     }
 
-    /** Ends the connection that commands use. */
-    public function disconnect(): void
+    /** Ends the connection that commands use, unless they still need it because another node refuses them. */
+    public function disconnectIfUnused(): void
     {
-        if ($this->connection !== null) {
+        if ($this->connection?->idleTime() > Nodes::LIST_AGAIN) {
             $this->leaveInherited();
             $this->connection = null;
         }
+    }
+
+    /** Ends the connection, so that a load balancer can choose another node. Returns false if it has just done so. */
+    public function startOver(): bool
+    {
+        if (Clock::now() < $this->startedOver + self::START_OVER_AGAIN) {
+            return false;
+        }
+        $this->startedOver = Clock::now();
+        $this->connection = null;
+        return true;
+    }
+
+    /** Programs share them only if they have the same settings, so a wrong password of one keeps no other out. */
+    public function attempts(): Attempts
+    {
+        $tls = $this->tls === null ? null : array_filter($this->tls, 'is_scalar');
+        $settings = [$this->address, $this->user, $this->password, $tls, $this->expectedId === null];
+        return $this->attempts ??= new Attempts(new Mark(serialize($settings)));
     }
 
     /** Ends the connection that is set aside. */
@@ -109,26 +138,26 @@ final class Node
         $this->aside = null;
     }
 
-    /** Makes sure that this process has a connection, and returns whether it is new. A step may take $limit seconds. */
-    public function connect(float $limit): bool
+    /**
+     * Makes sure that this process has a connection, and returns whether it is new. A step may take $limit seconds.
+     *
+     * @param bool $patient whether the call has no other address, so that it waits for the next attempt if that is near
+     */
+    public function connect(float $limit, bool $patient = false): bool
     {
         $this->leaveInherited();
-        $this->timedOut = $this->broke = $this->leaving = false;
+        $this->broke = $this->stops = $this->sentAway = $this->paused = false;
         if ($this->connection !== null && $this->connection->idleTime() > Connection::SILENCE_MAX) {
             $this->dropIfDead(min($limit, $this->connectTimeout));
         }
+        if ($this->connection === null) {
+            $this->awaitTurn($patient ? $limit : 0.0);
+        }
+        $this->timedOut = false;
         if ($this->connection !== null) {
             return false;
         }
-        $connection = $this->open(min($limit, $this->connectTimeout));
-        try {
-            $this->talk($connection, fn (): ?Refused => $this->greet($connection, $limit));
-        } catch (Unanswered $e) {
-            throw new Unreachable('no connection', 0, $e->getPrevious());
-        } catch (Refused $e) {
-            $this->connection = null;
-            throw $this->expectedId === null ? $e : new Unreachable($e->getMessage(), 0, $e);
-        }
+        $this->attempts()->make(fn () => $this->establish($limit), $this->connectTimeout + $limit);
         $this->listAt = Clock::now() + Nodes::LIST_AGAIN;
         return true;
     }
@@ -180,7 +209,7 @@ final class Node
 
     /**
      * Runs several commands in one batch, and returns their replies. If the connection was lost before they were
-     * sent, the error is Unreachable, not Unanswered.
+     * sent, the error is Unreachable, not Unanswered. If only some are refused, their errors are among the replies.
      *
      * @param list<list<string|int>> $commands
      * @return list<mixed>
@@ -195,7 +224,7 @@ final class Node
         try {
             return count($commands) === 1 ? [$this->call($commands[0], $limit)] : $this->transact($commands, $limit);
         } catch (Unreachable $e) {
-            $this->leaving = $this->broke;
+            $this->stops = $this->broke;
             $this->broke = false;
             throw $e;
         }
@@ -266,7 +295,7 @@ final class Node
         }
         try {
             $connection->send([['PING']], $limit);
-            $this->connection = self::sendsAway($connection->receive($limit)) ? null : $connection;
+            $this->connection = self::isLast($connection->receive($limit)) ? null : $connection;
         } catch (Unanswered) {
             return;
         }
@@ -298,6 +327,31 @@ final class Node
         }
     }
 
+    /** Throws the last error unless an attempt may begin. */
+    private function awaitTurn(float $patience): void
+    {
+        $error = $this->attempts()->awaitTurn($patience);
+        if ($error !== null) {
+            $this->paused = true;
+            throw $error;
+        }
+    }
+
+    private function establish(float $limit): void
+    {
+        $connection = $this->open(min($limit, $this->connectTimeout));
+        try {
+            $this->talk($connection, fn (): ?Refused => $this->greet($connection, $limit));
+        } catch (DisqoException $e) {
+            $this->connection = null;
+            throw match (true) {
+                $e instanceof Unanswered => new Unreachable('no connection', 0, $e->getPrevious()),
+                $e instanceof Refused && $this->expectedId !== null => new Unreachable($e->getMessage(), 0, $e),
+                default => $e,
+            };
+        }
+    }
+
     /** PHP checks a certificate against one name, so each acceptable name takes a connection of its own. */
     private function open(float $limit): Connection
     {
@@ -308,7 +362,7 @@ final class Node
                 return Connection::open($url, $context, $limit);
             } catch (Unreachable $e) {
                 $this->timedOut = Clock::now() - $start >= $limit * self::TIMEOUT_SHARE;
-                if ($this->timedOut) {
+                if (stripos($e->getPrevious()->getMessage(), 'peer certificate') === false) {
                     break;
                 }
             }
@@ -383,13 +437,22 @@ final class Node
             $connection->close();
             throw $e;
         }
-        if (self::sendsAway($reply)) {
-            $connection->close(); // so that a load balancer can choose another node
+        if (self::isLast($reply)) {
+            $connection->close();
             $this->broke = $reply->class() === 'LEAVING';
             throw $reply->class() === 'ERR' ? $reply : new Unreachable($reply->getMessage());
         }
         $this->connection = $connection;
+        if (self::sendsAway($reply)) {
+            $this->sentAway = true;
+            throw new Unreachable($reply->getMessage());
+        }
         return $reply instanceof Refused ? throw $reply : $reply;
+    }
+
+    private static function isLast(mixed $reply): bool
+    {
+        return $reply instanceof Refused && $reply->endsConnection();
     }
 
     private static function sendsAway(mixed $reply): bool

@@ -15,11 +15,10 @@ final class Nodes
 {
     /** Seconds until a node is used again after its first failure, and after many. */
     private const FIRST_PAUSE = 0.1;
-    private const LONGEST_PAUSE = 10.0;
+    private const LONGEST_PAUSE = 2.0;
 
-    /** A node that has timed out is avoided so many times as long as it was waited for, up to so many seconds. */
-    private const WAIT_FACTOR = 10;
-    private const LONGEST_TIMEOUT_PAUSE = 45.0;
+    /** A node that has timed out is avoided so many times as long as the next attempt may wait for it. */
+    private const WAIT_FACTOR = 8;
 
     /** Seconds until a node is asked for the others again: they are added and replaced while a client runs. */
     public const LIST_AGAIN = 10.0;
@@ -27,7 +26,7 @@ final class Nodes
     /** The priority in HELLO of a node that is neither silent nor leaving. */
     private const HEALTHY = 1;
 
-    /** @var array<string, AvoidMark> the marks that this client has seen or set, by address */
+    /** @var array<string, Mark> by address: the marks of timeouts that this client has seen or set */
     private array $marks = [];
 
     /** @var array<string, Node> by address */
@@ -96,6 +95,11 @@ final class Nodes
         $this->marks = array_intersect_key($this->marks, $this->list);
     }
 
+    public function isOnlyConfigured(Node $node): bool
+    {
+        return $this->given === [$node->address];
+    }
+
     /** @return list<string> */
     public function addresses(): array
     {
@@ -117,6 +121,11 @@ final class Nodes
     public function inOrder(): array
     {
         $ranks = [[], [], [], [], [], []];
+        foreach ($this->marks as $address => $mark) {
+            if (!$this->list[$address]->isAvoided()) { // it may have timed out again for another process
+                $this->list[$address]->notUntil = Clock::now() + ($mark->read()['left'] ?? 0.0);
+            }
+        }
         $now = Clock::now();
         foreach ($this->spread?->sorted($this->list) ?? $this->list as $node) {
             $failure = $node->notUntil <= $now ? 0 : ($node->timedOut ? 2 : 1);
@@ -143,31 +152,25 @@ final class Nodes
         return $this->spread?->dueForTrial($this->list);
     }
 
-    /** @return array<Node> with spread, all nodes but one: their connections are not kept */
+    /** @return array<Node> with spread, all nodes but one: their connections are kept only while they are used */
     public function leftFor(Node $preferred): array
     {
         return $this->spread === null ? [] : array_diff_key($this->list, [$preferred->address => true]);
     }
 
-    /** Renews the mark of a node that has timed out before, so that other processes leave the attempt to this one. */
-    public function trying(Node $node): void
-    {
-        ($this->marks[$node->address] ?? null)?->set();
-    }
-
     /**
      * Notes that a node has failed, and moves it to the end. Returns for how many seconds it is avoided.
      *
-     * @param float $waited seconds until it timed out; 0 after any other failure
+     * @param float $waited seconds until it timed out, at most those for connecting; 0 after any other failure
      */
     public function lost(Node $node, float $waited = 0.0): float
     {
         $growth = 2 ** min($node->failures, 10);
         $wait = min(self::FIRST_PAUSE * $growth, self::LONGEST_PAUSE) * random_int(50, 150) / 100;
         if ($waited > 0) {
-            $wait = min($waited * self::WAIT_FACTOR * ++$node->timeouts, self::LONGEST_TIMEOUT_PAUSE);
-            $this->marks[$node->address] = new AvoidMark($node->address);
-            $this->marks[$node->address]->set();
+            $wait = $waited * self::WAIT_FACTOR;
+            $this->marks[$node->address] = new Mark($node->address);
+            $this->marks[$node->address]->set($wait);
         }
         $node->failures++;
         $node->works = false;
@@ -182,7 +185,7 @@ final class Nodes
     {
         ($this->marks[$node->address] ?? null)?->clear();
         unset($this->marks[$node->address]);
-        $node->failures = $node->timeouts = 0;
+        $node->failures = 0;
         $node->notUntil = 0.0;
         $node->works = true;
         $node->hasAnswered = true;
@@ -193,12 +196,10 @@ final class Nodes
     private function node(string $address): Node
     {
         $node = ($this->create)($address);
-        $mark = new AvoidMark($address);
-        $left = $mark->secondsLeft();
-        if ($left !== null) {
+        $mark = new Mark($address);
+        if ($mark->read() !== null) {
             $this->marks[$address] = $mark;
             $node->timedOut = true;
-            $node->notUntil = Clock::now() + $left;
         }
         return $node;
     }

@@ -20,7 +20,17 @@ final class Refused extends DisqoException
      */
     public function isTransient(): bool
     {
-        return in_array(Remedy::for($this), [Remedy::OtherNode, Remedy::RepeatHere, Remedy::OtherNodeUnlessProducer]);
+        return in_array(Remedy::for($this), [Remedy::OtherNode, Remedy::RepeatHere, Remedy::NodeWithRoom]);
+    }
+
+    /**
+     * Whether the node closes the connection. It runs no later command on it.
+     *
+     * @internal
+     */
+    public function endsConnection(): bool
+    {
+        return preg_match('/^(LEAVING This node is stopping|ERR max number of clients)/', $this->getMessage()) === 1;
     }
 
     /** Whether the command may have been executed all the same, as after NOREPL or the failure of the leader. */

@@ -14,7 +14,7 @@ enum Remedy
     case OtherNode;
     case RepeatWithKey;
     case RepeatHere;
-    case OtherNodeUnlessProducer;
+    case NodeWithRoom;
     case RepeatFollowUp;
     case GiveUp;
 
@@ -23,9 +23,9 @@ enum Remedy
         $begins = fn (string $pattern): bool => preg_match("/^($pattern)\\b/", $e->getMessage()) === 1;
         return match (true) {
             $e instanceof Unreachable, $begins('ERR max number of clients|LOADING|LEAVING') => self::OtherNode,
+            $begins('OOM|MISCONF|NOREPL .*out of memory|ERR .*as max-queues allows') => self::NodeWithRoom,
             $e instanceof Unanswered, $begins('ERR the leader has failed|NOREPL|INCOMPLETE') => self::RepeatWithKey,
             $begins('TRYAGAIN|UNBLOCKED') => self::RepeatHere,
-            $begins('OOM|MISCONF|ERR .*as max-queues allows') => self::OtherNodeUnlessProducer,
             $begins('PAUSED|MAXLEN') => self::RepeatFollowUp,
             default => self::GiveUp,
         };

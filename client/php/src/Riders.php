@@ -64,7 +64,7 @@ final class Riders
     {
         foreach ($sent as $words) {
             $reply = $connection->receive($limit);
-            if ($reply instanceof Refused && str_starts_with($reply->getMessage(), 'LEAVING This node is stopping')) {
+            if ($reply instanceof Refused && $reply->endsConnection()) {
                 return $reply;
             }
             $this->replies[self::key($words)] = $reply;

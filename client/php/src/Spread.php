@@ -14,8 +14,12 @@ namespace Disqo;
  */
 final class Spread
 {
-    /** Seconds without another trial of an address that has timed out, although the cluster calls its node healthy. */
-    private const OUT_OF_REACH = 300;
+    /**
+     * Seconds without another trial of an address that has timed out, although the cluster calls its node healthy.
+     * They double with each timeout, because the first may have come from a short freeze.
+     */
+    private const FIRST_PAUSE = 8;
+    private const LONGEST_PAUSE = 300;
 
     private const LISTED = 0;
     private const CONFIGURED = 1;
@@ -27,7 +31,7 @@ final class Spread
     /** @var array<string, string> by address: the ids of the nodes that HELLO calls neither failed nor leaving */
     private array $healthy = [];
 
-    /** @var array<string, float> by address: the time of Clock until which it counts as out of reach */
+    /** @var array<string, Mark> by address: while a mark holds, the address counts as out of reach */
     private array $outOfReach = [];
 
     /** The time of Clock before which no address gets a trial. */
@@ -55,10 +59,10 @@ final class Spread
     public function learn(array $healthy, array $unhealthy): void
     {
         $this->healthy = $healthy;
-        $this->outOfReach = array_intersect_key($this->outOfReach, $healthy);
         foreach ($unhealthy as $address) {
-            self::mark($address)->clear();
+            $this->mark($address)->clear();
         }
+        $this->outOfReach = array_intersect_key($this->outOfReach, $healthy);
     }
 
     /**
@@ -98,7 +102,7 @@ final class Spread
             if (!$node->needsTrial() || !isset($this->healthy[$node->address])) {
                 return null;
             }
-            if ($node->hasAnswered || !$this->isOutOfReach($node->address)) {
+            if ($node->hasAnswered || ($this->mark($node->address)->read()['left'] ?? 0) <= 0) {
                 return $node;
             }
         }
@@ -108,21 +112,24 @@ final class Spread
     /** Notes that a trial has timed out, also for the user's other processes. The next calls wait for no other one. */
     public function timedOut(Node $node): void
     {
-        self::mark($node->address)->set();
-        $this->outOfReach[$node->address] = Clock::now() + self::OUT_OF_REACH;
-        $this->noTrialUntil = Clock::now() + Nodes::LIST_AGAIN;
-    }
-
-    private function isOutOfReach(string $address): bool
-    {
-        if (($this->outOfReach[$address] ?? -INF) <= Clock::now()) {
-            $this->outOfReach[$address] = Clock::now() + (self::mark($address)->secondsLeft() ?? 0);
+        $mark = $this->mark($node->address);
+        $last = $mark->read();
+        $isNoted = ($last['left'] ?? 0) > 0; // by a process that has waited at the same time
+        if (!$isNoted) {
+            $pause = min(max(2 * ($last['note']['pause'] ?? 0), self::FIRST_PAUSE), self::LONGEST_PAUSE);
+            $mark->set($pause, ['pause' => $pause]);
         }
-        return $this->outOfReach[$address] > Clock::now();
+        $this->noTrialUntil = Clock::now() + self::FIRST_PAUSE;
     }
 
-    private static function mark(string $address): AvoidMark
+    /** Notes that a node has passed its trial. */
+    public function reached(Node $node): void
     {
-        return new AvoidMark("out of reach $address", self::OUT_OF_REACH);
+        $this->mark($node->address)->clear();
+    }
+
+    private function mark(string $address): Mark
+    {
+        return $this->outOfReach[$address] ??= new Mark("out of reach $address");
     }
 }

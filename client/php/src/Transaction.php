@@ -23,7 +23,7 @@ final class Transaction
     }
 
     /**
-     * Reads all replies. Returns those of the commands, or why one of them was refused.
+     * Reads all replies. Returns those of the commands, among which may be errors, or why the batch was refused.
      *
      * @return list<mixed>|Refused
      */
@@ -34,28 +34,14 @@ final class Transaction
         for ($left = count($this->commands) + 1; $left > 0; $left--) {
             $replies[] = $reply = $connection->receive($limit);
             $refusal ??= $reply instanceof Refused ? $reply : null;
-            $nothingRuns = $refusal !== null && Remedy::for($refusal) === Remedy::OtherNode;
-            if ($nothingRuns) { // the connection is closed then, perhaps by the node
+            if ($refusal?->endsConnection()) {
                 return $refusal;
             }
         }
-        $executed = $connection->receive($limit);
-        return $replies[0] instanceof Refused ? self::withoutMulti(...$replies) : $refusal ?? $executed;
-    }
-
-    /**
-     * If MULTI is disabled, the commands have run one by one. The refusal of one of them is not returned as it is,
-     * because some, such as LEAVING, say that the whole batch may go to another node.
-     *
-     * @return list<mixed>|Refused
-     */
-    private static function withoutMulti(Refused $why, mixed ...$replies): array|Refused
-    {
-        foreach ($replies as $reply) {
-            if ($reply instanceof Refused) {
-                return new Refused("{$why->getMessage()} (and for a job: {$reply->getMessage()})", 0, $reply);
-            }
-        }
-        return $replies;
+        $executed = $connection->receive($limit, whole: true);
+        $hasRunSingly = array_shift($replies) instanceof Refused; // MULTI may be disabled
+        $results = $hasRunSingly ? $replies : $refusal ?? $executed;
+        $isTaken = fn (mixed $reply): bool => !$reply instanceof Refused || Remedy::for($reply) !== Remedy::OtherNode;
+        return is_array($results) && array_filter($results, $isTaken) === [] ? $results[0] : $results;
     }
 }

@@ -148,17 +148,20 @@ return [
         Check::same(2, $client->call(['QLEN', 'q']));
     },
 
-    'a batch goes to another node only if nothing of it has run' => function () use ($connect): void {
-        $other = new Scripted(['/^EXEC/' => "*2\r\n+c\r\n+d", '/^(MULTI|ADDJOB)/' => '+OK']);
+    'only the jobs of a batch that have not run go to another node' => function () use ($connect): void {
+        $other = new Scripted(['/^EXEC/' => "*2\r\n+c\r\n+d", '/^(MULTI|ADDJOB)/' => '+e']);
         $add = function (array $replies) use ($connect, $other): array {
             $node = new Scripted($replies);
             return $connect($node->address, $other->address)->addMany('q', ['x', 'y']);
         };
-        Check::same(['c', 'd'], $add(['/^MULTI/' => '-LEAVING bye', '/^(ADDJOB|EXEC)/' => '']));
+        Check::same(['c', 'd'], $add(['/^MULTI/' => '-LEAVING This node is stopping', '/^(ADDJOB|EXEC)/' => '']));
         Check::same(['c', 'd'], $add(['/^MULTI/' => '+OK', '/^ADDJOB/' => ['+QUEUED', '-LEAVING bye']]));
         Check::throws(Unanswered::class, fn () => $add(['/^(MULTI|ADDJOB)/' => '+OK', '/^EXEC/' => 'no RESP']));
         Check::same(['a', 'b'], $add(['/^ADDJOB/' => ['+a', '+b']])); // MULTI is disabled
-        Check::throws(Refused::class, fn () => $add(['/^ADDJOB/' => ['+a', '-LEAVING bye']]));
+        Check::same(['a', 'e'], $add(['/^ADDJOB/' => ['+a', '-LEAVING bye']]));
+        Check::same(['e', 'b'], $add(['/^(MULTI|ADDJOB)/' => '+OK', '/^EXEC/' => "*2\r\n-OOM full\r\n+b"]));
+        $uncertain = ['/^(MULTI|ADDJOB)/' => '+OK', '/^EXEC/' => "*2\r\n-NOREPL Timeout\r\n-OOM full"];
+        Check::same(true, Check::throws(Refused::class, fn () => $add($uncertain))->mayHaveRun());
         Check::same(2, $other->commands->count('EXEC'));
     },
 

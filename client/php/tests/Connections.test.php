@@ -106,7 +106,8 @@ return [
     },
 
     'LEAVING is followed by one more connection to a load balancer' => function () use ($count): void {
-        $balancer = new Scripted(['/^ADDJOB/' => ['-LEAVING bye', '+id', '-LEAVING bye']]);
+        $stops = '-LEAVING This node is stopping';
+        $balancer = new Scripted(['/^ADDJOB/' => [$stops, '+id', $stops]]);
         $client = new Client([$balancer->address], log: new NullLogger());
         Check::same('id', $client->add('q', 'x'));
         Check::same(2, $count($balancer, '/^CLIENT CAPA leaving$/'));

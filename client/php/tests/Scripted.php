@@ -15,11 +15,13 @@ final class Scripted
     /**
      * @param array<string, string|list<string>> $replies in RESP, by a pattern for the command; other commands get an
      *     error. Those in a list come in turn, and the last one stays. An empty one is silence
+     * @param float $delay seconds before the reply to HELLO
      */
-    public function __construct(array $replies)
+    public function __construct(array $replies, float $delay = 0.0)
     {
         [$this->commands, $this->output] = [new Record(), new Record()];
-        $this->process = Process::php('scripted-node.php', $this->output->file, json_encode($replies), $this->commands->file);
+        $arguments = [json_encode($replies), $this->commands->file, "$delay"];
+        $this->process = Process::php('scripted-node.php', $this->output->file, ...$arguments);
         Check::until('the node listens', fn (): bool => $this->output->lines() !== []);
         $this->address = $this->output->lines()[0];
     }

@@ -4,9 +4,10 @@
 
 declare(strict_types=1);
 
-use Disqo\AvoidMark;
 use Disqo\Client;
+use Disqo\Clock;
 use Disqo\Laravel\DisqoQueue;
+use Disqo\Mark;
 use Disqo\Tests\Broker;
 use Disqo\Tests\Check;
 use Disqo\Tests\Lines;
@@ -34,6 +35,8 @@ $many = fn (Closure $make): array => array_map($make, range(1, 60));
 $later = function (Client $client): Client {
     foreach ((fn () => $this->nodes->inOrder())->call($client) as $node) {
         $node->listAt = $node->notUntil = 0.0;
+        $connection = (fn (): ?object => $this->connection)->call($node);
+        $connection && (fn () => $this->repliedAt = min($this->repliedAt, Clock::now() - 11))->call($connection);
     }
     return $client;
 };
@@ -106,7 +109,7 @@ return [
         Check::until('the client is back', fn (): bool => $nodeOf($later($client)) === $own);
         Check::same(true, in_array(true, $connected(array_slice($nodes, 0, 2), '/ name=mover /'), true));
         Check::same(1, $client->tell('ACKJOB', $first));
-        Check::same($client->add('q', 'b'), $hold());
+        Check::same($later($client)->add('q', 'b'), $hold());
         Check::until('the others are left', fn (): bool => $connected($nodes, '/ name=mover /') === [false, false, true]);
     },
 
@@ -126,15 +129,15 @@ return [
         $silent = new Scripted(['/^HELLO/' => '', '/^CLIENT/' => '']);
         [$configured, $log] = [$listing($silent->address, 1), new Lines()];
         $ask = fn (Scripted $node): string => (new Client([$node->address], log: $log, spread: true))->call(['ECHO', 'x']);
-        $mark = new AvoidMark("out of reach $silent->address");
+        $mark = new Mark("out of reach $silent->address");
         try {
             Check::same('a', $ask($configured));
-            (new AvoidMark($silent->address))->clear(); // the usual pause is over
+            (new Mark($silent->address))->clear(); // the usual pause is over
             Check::same(['a', 'a'], [$ask($configured), $ask($configured)]);
             Check::until('the trial is recorded', fn (): bool => $silent->commands->has('HELLO'));
             Check::same(1, count($log->messages));
             $ask($listing($silent->address, 100)); // so the node was at fault, and gets a trial when it is healthy again
-            Check::same(null, $mark->secondsLeft());
+            Check::same(null, $mark->read());
         } finally {
             $mark->clear();
         }
@@ -150,8 +153,8 @@ return [
         Check::same($ids($nodes[0]), [$nodeOf($client)]);
         $nodes[1]->start();
         Check::until('the node is back', fn (): bool => array_column(array_slice($nodes[0]->do('HELLO'), 2), 3) === ['1', '1']);
-        $mark = new AvoidMark("out of reach {$nodes[1]->address}");
-        $mark->set(); // as after a slow start
+        $mark = new Mark("out of reach {$nodes[1]->address}");
+        $mark->set(300); // as after a slow start
         try {
             $nodeOf($later($client));
             Check::same($home, $nodeOf($later($client)));

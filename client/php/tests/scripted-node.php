@@ -1,6 +1,6 @@
 <?php
 
-/** The process of Scripted. Arguments: replies in JSON, record. It prints its address. */
+/** The process of Scripted. Arguments: replies in JSON, record, delay of HELLO. It prints its address. */
 
 declare(strict_types=1);
 
@@ -24,6 +24,7 @@ while (true) {
             $pattern = current(array_filter(array_keys($replies), $matches));
             $turns = (array) $replies[$pattern];
             $replies[$pattern] = array_slice($turns, 1) ?: $turns;
+            usleep($command === 'HELLO' ? (int) ($argv[3] * 1e6) : 0);
             @fwrite($socket, $turns[0] === '' ? '' : "$turns[0]\r\n");
         }
     }
