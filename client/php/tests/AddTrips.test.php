@@ -22,7 +22,8 @@ $connect = fn (string ...$addresses): Client =>
 $age = function (Client $client, int $seconds): void {
     $node = (fn () => $this->nodes->inOrder()[0])->call($client);
     $node->listAt -= $seconds;
-    (fn () => $this->repliedAt += 3600)->call((fn () => $this->connection)->call($node));
+    $connection = (fn () => $this->connection)->call($node);
+    (fn () => $this->repliedAt = $this->repliedAtByWall = INF)->call($connection);
     (function () use ($seconds): void {
         foreach (array_keys($this->known) as $queue) {
             $this->known[$queue]['fresh'] -= $seconds;

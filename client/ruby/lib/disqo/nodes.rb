@@ -161,8 +161,8 @@ module Disqo
     # @rbs (Node) -> void
     def close_idle(used)
       @mutex.synchronize do
-        left = @states.select { |s| [s.list_at, s.not_before].max <= Timing.now && !s.node.equal?(used) } - ready.first(1)
-        left.each { |s| s.node.close }
+        left = @states.select { |s| [s.list_at, s.not_before].max <= Timing.now && !s.node.equal?(used) }
+        (left - ready.first(1)).each { |s| s.node.close }
       end
     end
 

@@ -16,7 +16,7 @@ module Disqo
     ATTEMPTS_MAX = 4   # at once, while the address works
     SLOW_FAILURE = 1   # seconds after which a failed attempt counts as a timeout
     START_OVER_AGAIN = 5 # seconds
-    NOTHING_LISTENS = /ECONNREFUSED|Connection refused/.freeze
+    NOTHING_LISTENS = /ECONNREFUSED|Connection refused/
 
     # The block makes a connection, or raises an error.
     # @rbs (String) { () -> Connection } -> void
