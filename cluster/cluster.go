@@ -17,6 +17,7 @@ import (
 	"github.com/disqo/disqo/aof/waitlock"
 	"github.com/disqo/disqo/cluster/admission"
 	"github.com/disqo/disqo/cluster/network"
+	"github.com/disqo/disqo/cluster/tlsgate"
 )
 
 // Cluster is this node's view of the cluster. Safe for concurrent use.
@@ -25,6 +26,8 @@ type Cluster struct {
 	log   *slog.Logger
 	lines *admission.Lines
 	bus   *bus
+
+	linkServer *tlsgate.Server // for inbound links; not that of the clients, so that no link waits behind them
 
 	started time.Time
 
@@ -94,6 +97,7 @@ func New(o Options) (*Cluster, error) {
 		savedAddress: o.Identity.bus(), twinHints: make(chan netip.AddrPort, 1), absent: map[string]bool{}, started: time.Now(),
 		rejectedBy: map[netip.AddrPort]bool{},
 	}
+	c.linkServer = tlsgate.NewServer(c.linkTLS)
 	c.ctx, c.cancel = context.WithCancel(context.Background())
 	endpoints, port, err := c.openSockets()
 	if err != nil {

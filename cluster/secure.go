@@ -10,12 +10,14 @@ import (
 	"log/slog"
 	"maps"
 	"net"
+	"os"
 	"slices"
 	"strings"
 
 	"github.com/hashicorp/memberlist"
 
 	"github.com/disqo/disqo/cluster/admission"
+	"github.com/disqo/disqo/cluster/tlsgate"
 )
 
 // ErrSecret says that a secret can be changed while a node runs, but not set or removed.
@@ -153,11 +155,9 @@ func (c *Cluster) encryptAccepted(ctx context.Context, nc net.Conn, first byte) 
 	case first == byteLink:
 		return nil, errNotEncrypted
 	}
-	ctx, cancel := context.WithTimeout(ctx, c.bus.firstBytesTime)
-	defer cancel()
-	t := tls.Server(nc, config)
-	if err := t.HandshakeContext(ctx); err != nil {
-		if errors.Is(err, io.EOF) || errors.Is(err, context.DeadlineExceeded) {
+	t := c.linkServer.Accept(nc)
+	if err := tlsgate.Run(ctx, t, c.bus.firstBytesTime); err != nil {
+		if errors.Is(err, io.EOF) || errors.Is(err, os.ErrDeadlineExceeded) || errors.Is(err, context.DeadlineExceeded) {
 			return nil, err // the other side did not finish a handshake
 		}
 		return nil, fmt.Errorf("%w: %w", errOtherSecret, err)

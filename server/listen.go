@@ -1,6 +1,8 @@
 package server
 
 import (
+	"context"
+	"crypto/tls"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -11,6 +13,8 @@ import (
 
 	"github.com/disqo/disqo/aof/errno"
 	"github.com/disqo/disqo/cluster/bind"
+	"github.com/disqo/disqo/cluster/socket"
+	"github.com/disqo/disqo/cluster/tlsgate"
 	"github.com/disqo/disqo/server/broker"
 	"github.com/disqo/disqo/server/config"
 	"github.com/disqo/disqo/server/conn"
@@ -159,7 +163,7 @@ func (s *Server) addClient(nc net.Conn, commands *session.Commands, login broker
 		return nil
 	}
 	s.Stats.Connections.Add(1)
-	if tcp, ok := conn.Plain(nc).(*net.TCPConn); ok {
+	if tcp, ok := socket.Plain(nc).(*net.TCPConn); ok {
 		keepalive(tcp, cfg.TCPKeepalive)
 	}
 	s.Log.Debug("client connected", "client", c.Client.Addr)
@@ -182,18 +186,25 @@ func (s *Server) refuse(nc net.Conn, text string) {
 		_, _ = nc.Write([]byte(text + "\r\n"))
 		_ = nc.Close()
 	}
-	if conn.Plain(nc) == nc {
+	tc, secured := nc.(*tls.Conn)
+	if !secured {
 		send()
 		return
 	}
 	select {
 	case s.refusing <- struct{}{}:
 		s.conns.Go(func() {
-			send()
-			<-s.refusing
+			defer func() { <-s.refusing }()
+			ctx, cancel := context.WithTimeout(s.Ending(), refusalTimeout)
+			defer cancel()
+			if tlsgate.Run(ctx, tc, refusalTimeout) == nil {
+				send()
+			} else {
+				_ = nc.Close()
+			}
 		})
 	default:
-		_ = conn.Plain(nc).Close()
+		_ = socket.Plain(nc).Close()
 	}
 }
 

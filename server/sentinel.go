@@ -26,8 +26,8 @@ func (s *Server) listenSentinel(cfg *config.Config) (err error) {
 // here does not ask the next sentinel. The port uses TLS if the node has a port for TLS clients.
 func (s *Server) serveSentinel() {
 	for _, l := range s.sentinelListeners {
-		if s.certs != nil {
-			l = tlsListener{l, s.certs.Server()}
+		if s.tls != nil {
+			l = tlsListener{l, s.tls}
 		}
 		s.Go(func() { s.accept(l, s.admitTo(s.sentinelCommands)) })
 		s.Go(func() { s.closeAtEnd(l) })

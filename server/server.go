@@ -15,9 +15,9 @@ import (
 
 	"github.com/disqo/disqo/aof"
 	"github.com/disqo/disqo/cluster/network"
+	"github.com/disqo/disqo/cluster/tlsgate"
 	"github.com/disqo/disqo/server/beanstalk"
 	"github.com/disqo/disqo/server/broker"
-	"github.com/disqo/disqo/server/broker/certs"
 	"github.com/disqo/disqo/server/command"
 	"github.com/disqo/disqo/server/command/schedules"
 	"github.com/disqo/disqo/server/config"
@@ -36,8 +36,8 @@ type Server struct {
 	listeners         []net.Listener
 	conns             sync.WaitGroup // connections and HTTP requests
 	forwardedSessions forwardedSessions
-	refusing          chan struct{} // has an element for each TLS client that is being refused
-	certs             *certs.Store  // for TLS clients; nil if there is no port for them
+	refusing          chan struct{}   // has an element for each TLS client that is being refused
+	tls               *tlsgate.Server // for the TLS clients of all ports; nil if there is no port for them
 
 	sentinelListeners []net.Listener
 	sentinelCommands  *session.Commands

@@ -7,6 +7,7 @@ import (
 	"log/slog"
 	"net"
 
+	"github.com/disqo/disqo/cluster/tlsgate"
 	"github.com/disqo/disqo/server/broker/certs"
 	"github.com/disqo/disqo/server/config"
 	"github.com/disqo/disqo/server/conn"
@@ -44,17 +45,17 @@ func (s *Server) listenTLS(cfg *config.Config) error {
 	if err != nil {
 		return err
 	}
-	s.certs = store
+	s.tls = tlsgate.NewServer(store.Current)
 	if cfg.OnlyTLS() {
 		s.TLSPort = s.Port
 		for i, l := range s.listeners {
-			s.listeners[i] = tlsListener{l, store.Server()}
+			s.listeners[i] = tlsListener{l, s.tls}
 		}
 		return nil
 	}
 	all, port, err := s.listenTCP(cfg.Bind, cfg.TLSPort, "tls-port")
 	for _, l := range all {
-		s.listeners = append(s.listeners, tlsListener{l, store.Server()})
+		s.listeners = append(s.listeners, tlsListener{l, s.tls})
 	}
 	s.TLSPort = port
 	if s.Port == 0 {
@@ -66,7 +67,7 @@ func (s *Server) listenTLS(cfg *config.Config) error {
 // tlsListener accepts TLS connections.
 type tlsListener struct {
 	net.Listener
-	config *tls.Config
+	server *tlsgate.Server
 }
 
 // Accept implements net.Listener. The handshake comes later, so that a slow client does not delay others.
@@ -75,5 +76,5 @@ func (l tlsListener) Accept() (net.Conn, error) {
 	if err != nil {
 		return nil, err
 	}
-	return conn.TLS(nc, l.config), nil
+	return conn.TLS(nc, l.server), nil
 }

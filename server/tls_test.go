@@ -137,6 +137,49 @@ func TestCertificateIsRenewed(t *testing.T) {
 	require.Equal(t, pong, there.Do("PING"))
 }
 
+// A resumed session needs no signature. It outlives a renewal of the certificate, but not the CA of the client's certificate.
+func TestSessionsAreResumed(t *testing.T) {
+	for _, version := range []uint16{tls.VersionTLS12, tls.VersionTLS13} {
+		servertest.RunVirtual(t, tls.VersionName(version), func(t *testing.T) {
+			ca := servertest.NewAuthority(t)
+			cert, key := ca.Issue("broker")
+			srv := servertest.Start(t, "--tls-port", "7712", "--sentinel-port", "26379", "--tls-cert-file", cert, "--tls-key-file", key,
+				"--tls-auth-clients", "yes", "--tls-ca-cert-file", ca.File)
+			config := ca.Client("client")
+			config.ServerName = "localhost"
+			config.MaxVersion = version
+			config.ClientSessionCache = tls.NewLRUClientSessionCache(1)
+			connect := func(port string) string {
+				nc, err := servertest.Connect(t.Context(), t, srv.IP().String()+":"+port)
+				require.NoError(t, err)
+				tc := tls.Client(nc, config)
+				defer tc.Close()
+				_, _ = io.WriteString(tc, "PING\r\n") // if this fails, so does the read
+				if _, err := io.ReadFull(tc, make([]byte, len(pong))); err != nil {
+					return "refused"
+				}
+				return fmt.Sprint("resumed: ", tc.ConnectionState().DidResume)
+			}
+			changed := func(file string) {
+				time.Sleep(2 * time.Second)
+				require.NoError(t, os.Chtimes(file, time.Now(), time.Now()))
+			}
+			require.Equal(t, "resumed: false", connect("7712"))
+			require.Equal(t, "resumed: true", connect("7712"))
+			require.Equal(t, "resumed: true", connect("26379"))
+
+			ca.Issue("broker")
+			changed(cert)
+			require.Equal(t, "resumed: true", connect("7712"))
+			require.True(t, srv.Log.Has("the TLS certificates were read again"))
+
+			require.NoError(t, os.Rename(servertest.NewAuthority(t).File, ca.File))
+			changed(ca.File)
+			require.Equal(t, "refused", connect("7712"))
+		})
+	}
+}
+
 // A client that disconnects while it waits does not get a job, also over TLS.
 func TestDisconnectedTLSClientGetsNoJob(t *testing.T) {
 	t.Parallel()

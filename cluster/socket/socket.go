@@ -20,6 +20,17 @@ func Wrap(nc net.Conn) net.Conn {
 	return c
 }
 
+// Plain returns the socket under a connection. For a plain socket, this is the connection itself.
+func Plain(nc net.Conn) net.Conn {
+	for {
+		c, ok := nc.(interface{ NetConn() net.Conn })
+		if !ok {
+			return nc
+		}
+		nc = c.NetConn()
+	}
+}
+
 type conn struct {
 	*net.TCPConn
 	raw     syscall.RawConn

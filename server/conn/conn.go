@@ -8,6 +8,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/disqo/disqo/cluster/socket"
 	"github.com/disqo/disqo/server/beanstalk"
 	"github.com/disqo/disqo/server/broker"
 	"github.com/disqo/disqo/server/resp"
@@ -98,7 +99,7 @@ func (c *Conn) initClient() {
 		cl.Local = host
 	}
 	_, cl.TLS = nc.(*tls.Conn)
-	cl.OnWake(c.Wake, func() { shutdownSocket(Plain(nc)) }) // tls.Conn.Close could block while it sends its last message
+	cl.OnWake(c.Wake, func() { shutdownSocket(socket.Plain(nc)) }) // tls.Conn.Close could block while it sends its last message
 }
 
 // Serve runs the connection until it ends.
@@ -323,12 +324,12 @@ func (c *Conn) close() {
 		c.awaitReceipt()
 	}
 	if _, pending := c.out.progress(); pending > 0 || c.out.failed() != nil {
-		shutdownSocket(Plain(c.nc)) // this stops a write in progress; closing TLS would wait for up to five seconds
+		shutdownSocket(socket.Plain(c.nc)) // this stops a write in progress; closing TLS would wait for up to five seconds
 	}
 	c.out.finish()
 	sent, _ := c.out.progress()
 	arrived := c.out.arrived()
-	if tcp, ok := Plain(c.nc).(*net.TCPConn); ok && c.s.Out.ReturnsJobs(sent, arrived) {
+	if tcp, ok := socket.Plain(c.nc).(*net.TCPConn); ok && c.s.Out.ReturnsJobs(sent, arrived) {
 		_ = tcp.SetLinger(0) // a job that returns to its queue must not arrive later
 	}
 	_ = c.nc.Close()

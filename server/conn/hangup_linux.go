@@ -9,22 +9,6 @@ import (
 	"github.com/disqo/disqo/cluster/socket"
 )
 
-// detectsHangups says that hungUp works on this system.
-const detectsHangups = true
-
-// hungUp reports whether the client has closed its side of the connection or reset it. It works even if there is unread
-// input.
-func hungUp(raw syscall.RawConn) (gone bool) {
-	if raw == nil {
-		return false
-	}
-	err := raw.Control(func(fd uintptr) {
-		n, err := unix.Poll([]unix.PollFd{{Fd: int32(fd), Events: unix.POLLRDHUP}}, 0)
-		gone = err == nil && n > 0
-	})
-	return gone || err != nil // an error means that the connection is closed here
-}
-
 // unackedOf returns how many bytes of a socket the client's kernel has not acknowledged, or 0 if the system does not tell.
 func unackedOf(fd uintptr) int {
 	left, _ := unix.IoctlGetUint32(int(fd), unix.SIOCOUTQ) // 0 after an error

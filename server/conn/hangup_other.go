@@ -10,10 +10,6 @@ import (
 // Other systems do not report what the client's kernel has acknowledged. There, data counts as delivered when the local
 // kernel has accepted it.
 
-const detectsHangups = false
-
-func hungUp(syscall.RawConn) bool { return false }
-
 func unackedOf(uintptr) int { return 0 }
 
 func ended(syscall.RawConn) bool { return true }

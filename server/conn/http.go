@@ -64,7 +64,7 @@ func (c *HTTP) Write(b []byte) (int, error) {
 }
 
 // HungUp reports whether the client has closed its side. net/http also notices this, but a little later.
-func (c *HTTP) HungUp() bool { return hungUp(c.socket) }
+func (c *HTTP) HungUp() bool { return socket.HungUp(c.socket) }
 
 // httpCheck is how often a connection checks whether its responses have arrived.
 const httpCheck = 50 * time.Millisecond

@@ -60,17 +60,15 @@ func (o *sendBuffer) init(nc net.Conn, timeout func() time.Duration, heard func(
 	o.raw = socket.Raw(nc)
 	o.socket = o.raw
 	if o.socket == nil {
-		o.socket = socket.Raw(Plain(nc))
+		o.socket = socket.Raw(socket.Plain(nc))
 	}
-	if _, ok := Plain(nc).(*net.TCPConn); ok {
+	if _, ok := socket.Plain(nc).(*net.TCPConn); ok {
 		o.tcp = o.socket
 	}
-	if over, ok := nc.(interface{ NetConn() net.Conn }); ok {
-		if below, ok := over.NetConn().(*wholeWrites); ok {
-			part := o.writeSome
-			o.secure = true
-			below.writeSome.Store(&part)
-		}
+	if below := wholeWritesUnder(nc); below != nil {
+		part := o.writeSome
+		o.secure = true
+		below.writeSome.Store(&part)
 	}
 	o.ask = func(fd uintptr) { o.unacked = unackedOf(fd) }
 	o.attempt = func(fd uintptr) bool {
@@ -195,7 +193,7 @@ func (o *sendBuffer) drain() {
 		o.wake()
 		return
 	}
-	_ = Plain(o.nc).SetWriteDeadline(time.Time{}) // otherwise the next send would fail
+	_ = socket.Plain(o.nc).SetWriteDeadline(time.Time{}) // otherwise the next send would fail
 }
 
 func (o *sendBuffer) write(b []byte) (int, error) {

@@ -120,7 +120,7 @@ func (c *Conn) settle() (progress bool, err error) {
 	if waitEnded {
 		c.servedAtOnce = time.Since(c.lastRead) < briefWait
 	}
-	leftBeforeReply := waitEnded && hungUp(c.out.socket)
+	leftBeforeReply := waitEnded && socket.HungUp(c.out.socket)
 	leftWhileWaiting := waits && c.eof && !progress
 	if leftBeforeReply || leftWhileWaiting {
 		return false, errGone
@@ -349,7 +349,7 @@ func (c *Conn) runAndReply(drained bool) bool {
 // waitsBriefly reports whether a command waits for something that is likely to come within briefWait: copies, or the next job of a steady
 // stream. If a consumer leaves meanwhile, settle notices it before the reply.
 func (c *Conn) waitsBriefly() bool {
-	expectsJob := detectsHangups && c.servedAtOnce && c.s.Waits()
+	expectsJob := socket.DetectsHangups && c.servedAtOnce && c.s.Waits()
 	return expectsJob || c.s.WaitsForCopies()
 }
 

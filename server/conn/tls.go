@@ -1,21 +1,21 @@
 package conn
 
 import (
-	"context"
 	"crypto/tls"
 	"errors"
 	"net"
 	"sync/atomic"
 	"time"
 
+	"github.com/disqo/disqo/cluster/tlsgate"
 	"github.com/disqo/disqo/server/session"
 )
 
-// handshakeTimeout limits the time for a TLS handshake.
+// handshakeTimeout is the time that a client has for its part of a TLS handshake.
 const handshakeTimeout = 5 * time.Second
 
 // TLS returns a TLS connection over a socket. Serve does the handshake.
-func TLS(nc net.Conn, config *tls.Config) net.Conn { return tls.Server(&wholeWrites{Conn: nc}, config) }
+func TLS(nc net.Conn, server *tlsgate.Server) net.Conn { return server.Accept(&wholeWrites{Conn: nc}) }
 
 // wholeWrites is the socket under TLS. TLS cannot continue after a deadline has interrupted a write. So Write returns
 // only when everything is written, or when sendBuffer.writeSome gives up.
@@ -23,6 +23,17 @@ type wholeWrites struct {
 	net.Conn
 	writeSome atomic.Pointer[func(nc net.Conn, b []byte) (int, error)] // if nil, writes end at the deadline of SetWriteDeadline
 	deadline  atomic.Bool                                              // SetWriteDeadline has set a deadline
+}
+
+// wholeWritesUnder returns the wholeWrites of a connection from TLS, and nil for other connections.
+func wholeWritesUnder(nc net.Conn) *wholeWrites {
+	switch c := nc.(type) {
+	case *wholeWrites:
+		return c
+	case interface{ NetConn() net.Conn }:
+		return wholeWritesUnder(c.NetConn())
+	}
+	return nil
 }
 
 // NetConn returns the socket.
@@ -54,26 +65,13 @@ func (c *wholeWrites) Write(b []byte) (n int, err error) {
 	return n, err
 }
 
-// Plain returns the socket under a connection. For a plain socket, this is the connection itself.
-func Plain(nc net.Conn) net.Conn {
-	for {
-		c, ok := nc.(interface{ NetConn() net.Conn })
-		if !ok {
-			return nc
-		}
-		nc = c.NetConn()
-	}
-}
-
 // handshake does the handshake of a TLS connection. It fails if the broker stops.
 func (c *Conn) handshake() error {
 	tc, ok := c.nc.(*tls.Conn)
 	if !ok {
 		return nil
 	}
-	ctx, cancel := context.WithTimeout(c.b.Ending(), handshakeTimeout)
-	defer cancel()
-	err := tc.HandshakeContext(ctx)
+	err := tlsgate.Run(c.b.Ending(), tc, handshakeTimeout)
 	if record := (tls.RecordHeaderError{}); errors.As(err, &record) && beginsProxyHeader(record.RecordHeader[:]) {
 		session.WarnOfProxy(c.b, c.Client.Addr, "TLS")
 	}

@@ -52,17 +52,8 @@ func Open(files Files, auth tls.ClientAuthType, log *slog.Logger) (*Store, error
 	return s, err
 }
 
-// Server returns a configuration for servers, with TLS 1.2 or later. It always uses the current files, so it never has
-// to be replaced.
-func (s *Store) Server() *tls.Config {
-	return &tls.Config{
-		MinVersion:         tls.VersionTLS12,
-		GetConfigForClient: func(*tls.ClientHelloInfo) (*tls.Config, error) { return s.Current(), nil },
-	}
-}
-
-// Current returns the configuration from the files. It notices changed files after checkInterval at the latest. The
-// caller must not modify the result.
+// Current returns the configuration from the files, with TLS 1.2 or later. It notices changed files after checkInterval at the
+// latest. The caller must not modify the result.
 func (s *Store) Current() *tls.Config {
 	s.mu.Lock()
 	defer s.mu.Unlock()
