@@ -62,7 +62,13 @@ func StartWith(t testing.TB, change func(*server.Options), directives ...string)
 // Restart starts a broker that has ended again, with its Dir and directives, and these in addition. In virtual time it keeps its address.
 func (s *Server) Restart(t testing.TB, more ...string) *Server {
 	t.Helper()
-	next := &Server{directives: slices.Concat(s.directives, more)}
+	return s.RestartWith(t, slices.Concat(s.directives, more)...)
+}
+
+// RestartWith is like Restart, but these directives replace the earlier ones.
+func (s *Server) RestartWith(t testing.TB, directives ...string) *Server {
+	t.Helper()
+	next := &Server{directives: directives}
 	if s.host != nil {
 		next.host = Network(t).Host(s.IP())
 	}
