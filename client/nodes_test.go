@@ -37,3 +37,17 @@ func TestNodeKeepsItsRankAtItsAnnouncedAddress(t *testing.T) {
 	require.Nil(t, l.untriedFavorite())
 	require.Equal(t, preferred, l.inOrder(nil)[0].place.group)
 }
+
+func TestNodeIsProbedWithinFiveSeconds(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var l nodes
+		var n node
+		for _, stall := range []time.Duration{0, time.Minute} {
+			for range 20 {
+				wait, _ := l.lost(&n, stall)
+				require.LessOrEqual(t, wait, 5*time.Second)
+				time.Sleep(wait)
+			}
+		}
+	})
+}
