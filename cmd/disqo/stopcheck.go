@@ -33,7 +33,9 @@ func awaitCanStop(args []string, timeout time.Duration, stderr io.Writer) int {
 		fmt.Fprintf(stderr, "disqo: cannot ask the broker: %v\n", err)
 		return 1
 	}
-	return repeatStopCheck(time.Now().Add(timeout), stderr, func() error { return askCanStop(o) }, mayPassLater)
+	var session client.Session
+	defer session.Close()
+	return repeatStopCheck(time.Now().Add(timeout), stderr, func() error { return askCanStop(&session, o) }, mayPassLater)
 }
 
 // repeatStopCheck calls check until it passes, its error is not worth a retry, or the deadline has come. It prints each new error, and
@@ -80,14 +82,11 @@ func ownClient(args []string) (*client.Options, error) {
 	return o, err
 }
 
-func askCanStop(o *client.Options) error {
+func askCanStop(session *client.Session, o *client.Options) error {
 	ctx, cancel := context.WithTimeout(context.Background(), stopCheckTimeout)
 	defer cancel()
-	conn, err := client.Dial(ctx, o)
-	if err != nil {
+	return session.Use(ctx, o, func(conn *client.Conn) error {
+		_, err := conn.Ask(ctx, []string{"CLUSTER", "CANSTOP"})
 		return err
-	}
-	defer conn.Close()
-	_, err = conn.Ask(ctx, []string{"CLUSTER", "CANSTOP"})
-	return err
+	})
 }

@@ -21,23 +21,19 @@ const (
 // broker connects to the broker again after an error. Only one goroutine may use it.
 type broker struct {
 	*options
-	conn *client.Conn // nil if there is no connection
+	session client.Session
 }
 
-// sample takes a sample. It connects first if there is no connection. After an error it closes the connection.
+// sample takes a sample. It connects first if there is no connection.
 func (b *broker) sample(ctx context.Context) (*sample, error) {
 	ctx, cancel := context.WithTimeout(ctx, sampleTimeout)
 	defer cancel()
 	var s *sample
-	var err error
-	if b.conn == nil {
-		b.conn, err = client.Dial(ctx, &b.Options)
-	}
-	if err == nil {
-		s, err = takeSample(ctx, b.conn, b.nodeOnly)
-	}
+	err := b.session.Use(ctx, &b.Options, func(conn *client.Conn) (err error) {
+		s, err = takeSample(ctx, conn, b.nodeOnly)
+		return err
+	})
 	if err != nil {
-		b.drop()
 		if op, ok := errors.AsType[*net.OpError](err); ok {
 			err = op.Err // without the addresses, so that the text fits in a line
 		}
@@ -46,12 +42,7 @@ func (b *broker) sample(ctx context.Context) (*sample, error) {
 	return s, nil
 }
 
-func (b *broker) drop() {
-	if b.conn != nil {
-		b.conn.Close()
-		b.conn = nil
-	}
-}
+func (b *broker) drop() { b.session.Close() }
 
 // sampleResult is a sample, or an error and the wait before the next attempt.
 type sampleResult struct {
