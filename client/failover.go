@@ -22,67 +22,89 @@ func (c *Client) try(ctx context.Context, limit time.Duration, repeat bool, firs
 // pauseWait is how long a call that has no other node left waits for the next attempt to connect.
 const pauseWait = 100 * time.Millisecond
 
+// tour is what a call has learned from the nodes that it has tried.
+type tour struct {
+	last    error
+	doubt   error // ErrUnanswered, once a node may have executed the command
+	reached bool  // a healthy node has replied, so avoided ones are not worth a wait
+	crowded bool  // a full node has replied, so avoided ones are worth a try only if their connections work
+}
+
+// skips reports whether a call leaves a node out.
+func (t *tour) skips(n candidate) bool {
+	if n.health != avoided && n.resume.IsZero() {
+		return false
+	}
+	return t.reached || t.crowded && !n.connector.proven.Load()
+}
+
+func (t *tour) note(err error) {
+	problem := classify(err)
+	if problem.mayHaveRun() {
+		t.doubt = ErrUnanswered
+	}
+	t.reached = t.reached || problem == busy || problem == uncertain
+	t.crowded = t.crowded || problem == full
+	if t.last == nil || isReply(err) { // a reply says more than a failure to connect
+		t.last = err
+	}
+}
+
 // tryInOrder is try with the nodes that are known now. Those in a short pause get a second turn at the end.
 func (c *Client) tryInOrder(ctx context.Context, limit time.Duration, repeat bool, first *node, run request) error {
 	c.nodes.startProbes(ctx)
-	var last error
-	var doubt error  // ErrUnanswered, once a node may have executed the command
-	reached := false // a healthy node has replied, so avoided ones are not worth a wait
+	var t tour
 	order := c.nodes.inOrder(first)
 	known := len(order)
 	for i := 0; i < len(order); i++ {
 		n := order[i]
-		if reached && (n.health == avoided || i >= known) {
-			break
+		if t.skips(n) {
+			continue
 		}
 		if i >= known && !pause(ctx, time.Until(n.resume)) {
-			return join(doubt, context.Cause(ctx))
+			return join(t.doubt, context.Cause(ctx))
 		}
 		began := time.Now()
-		others := reached || i < known-1
+		others := t.reached || t.crowded || i < known-1
 		err := c.attempt(ctx, n, limit, others, run)
 		if n.reconnects(err) {
-			if classify(err) == unanswered {
-				doubt = ErrUnanswered
-			}
-			if doubt != nil && !repeat {
+			t.note(err)
+			if t.doubt != nil && !repeat {
 				c.nodes.question(n.node)
-				return join(doubt, err)
+				return join(t.doubt, err)
 			}
 			err = c.attempt(ctx, n, limit, others, run)
 		}
-		problem := classify(err)
-		if problem.mayHaveRun() {
-			doubt = ErrUnanswered
-		}
-		switch {
-		case problem == answered:
-			c.noteAnswer(ctx, n.node)
+		c.noteOutcome(ctx, n.node, err, limit, began)
+		if classify(err) == answered {
 			return err
-		case problem == busy, problem == full, problem == uncertain:
-			c.noteAnswer(ctx, n.node)
-			reached = true
-		case errors.Is(ctx.Err(), context.Canceled): // that says nothing about the node
-		case ctx.Err() != nil, problem == unanswered && isTimeout(err) && limit < c.answerTime:
-			c.nodes.question(n.node) // it had little time, and may have been waiting for another node
-		default:
-			c.noteLost(n.node, err, began)
 		}
+		t.note(err)
 		if ctx.Err() != nil {
-			return join(doubt, context.Cause(ctx))
+			return join(t.doubt, context.Cause(ctx))
 		}
-		if doubt != nil && !repeat {
-			return join(doubt, err)
-		}
-		if last == nil || isReply(err) { // a reply says more than a failure to connect
-			last = err
+		if t.doubt != nil && !repeat {
+			return join(t.doubt, err)
 		}
 		if skipped, ok := errors.AsType[paused](err); ok && i < known && time.Until(skipped.until) <= pauseWait {
 			n.resume = skipped.until
 			order = append(order, n)
 		}
 	}
-	return join(doubt, last)
+	return join(t.doubt, t.last)
+}
+
+// noteOutcome records what the result of a request says about its node.
+func (c *Client) noteOutcome(ctx context.Context, n *node, err error, limit time.Duration, began time.Time) {
+	switch problem := classify(err); {
+	case problem != unsent && problem != unanswered:
+		c.noteAnswer(ctx, n)
+	case errors.Is(ctx.Err(), context.Canceled): // that says nothing about the node
+	case ctx.Err() != nil, problem == unanswered && isTimeout(err) && limit < c.answerTime:
+		c.nodes.question(n) // it had little time, and may have been waiting for another node
+	default:
+		c.noteLost(n, err, began)
+	}
 }
 
 // attempt sends a request to one node. A node that may be frozen is greeted first, and has little time for that if there are others.

@@ -83,6 +83,24 @@ func TestBatchGoesPastFullNode(t *testing.T) {
 	require.EqualValues(t, len(bodies), queued(first)+queued(second))
 }
 
+// A node that was leaving a moment ago is still avoided, but it is the only one with room.
+func TestAvoidedNodeTakesTheJobOfAFullOne(t *testing.T) {
+	t.Parallel()
+	full := servertest.Start(t, "--maxmemory", "4mb")
+	other := servertest.Start(t)
+	c := connectWith(t, redis.UniversalOptions{Addrs: []string{full.Addr, other.Addr}})
+	body := make([]byte, 100_000)
+	admin := other.Dial(t)
+	admin.Expect("OK", "CLUSTER LEAVING yes")
+	servertest.Until(t, "both nodes refuse a job", testTimeout, func() bool {
+		_, err := c.Add(t.Context(), "q", body)
+		return err != nil
+	})
+	admin.Expect("OK", "CLUSTER LEAVING no")
+	_, err := c.Add(t.Context(), "q", body)
+	require.NoError(t, err)
+}
+
 // countedLogin is a streaming provider of credentials.
 type countedLogin struct{ subscriptions atomic.Int32 }
 
