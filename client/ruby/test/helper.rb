@@ -75,5 +75,14 @@ class DisqoTest < Minitest::Test
     yield 4
   end
 
+  def with_constant(owner, name, value, &block)
+    before = owner.send(:remove_const, name)
+    owner.const_set(name, value)
+    block.call
+  ensure
+    owner.send(:remove_const, name)
+    owner.const_set(name, before)
+  end
+
   def wait(...) = Broker.wait(...)
 end

@@ -80,7 +80,10 @@ class SpreadTest < DisqoTest
 
   private
 
-  def node_of(client) = client.call("CLUSTER", "MYID")
+  # However slow the machine is, the call waits for the first answer of its best node.
+  def node_of(client)
+    with_constant(Disqo.const_get(:Nodes), :FIRST_PROBE_WAIT, Broker::LIMIT) { client.call("CLUSTER", "MYID") }
+  end
 
   def ids(nodes) = nodes.map { |node| node.call("CLUSTER", "MYID") }.sort
 

@@ -165,13 +165,4 @@ class UnattendedTest < DisqoTest
     clock = name == :now ? Process::CLOCK_MONOTONIC : Process::CLOCK_REALTIME
     Timing.stub(name, -> { Process.clock_gettime(clock) + ahead }, &block)
   end
-
-  def with_constant(owner, name, value, &block)
-    before = owner.send(:remove_const, name)
-    owner.const_set(name, value)
-    block.call
-  ensure
-    owner.send(:remove_const, name)
-    owner.const_set(name, before)
-  end
 end
