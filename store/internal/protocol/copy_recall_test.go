@@ -131,3 +131,90 @@ func TestRepeatedAddOfACompleteJobNeedsNoSilentHolder(t *testing.T) {
 		require.Equal(t, first(), again())
 	}
 }
+
+// addAndGiveUp lets node 0 give up a job with a key. Its copy for node 1 takes this long, and no other leaves the node.
+func addAndGiveUp(m *storetest.Mesh, delay unit.Millis) jobid.ID {
+	sp := m.Unique("key", 3, 60)
+	sp.Retry = 60
+	origin := m.Nodes[0]
+	origin.AddUnique(sp)
+	m.Pass(1) // the answers to the claim are on their way
+	m.ExtraDelay = map[[2]int]unit.Millis{{0, 1}: delay}
+	m.CutLinks[[2]int{0, 2}] = true
+	m.Pass(5)
+	m.ExtraDelay = nil
+	delete(m.CutLinks, [2]int{0, 2})
+	origin.Apply(func(s *protocol.Shard) { s.GiveUp(m.Now, &sp.ID, &origin.Fx) })
+	return sp.ID
+}
+
+// requireOnly waits for longer than RETRY, and checks that a job has replaced the one that was given up.
+func requireOnly(t *testing.T, m *storetest.Mesh, repeated, givenUp jobid.ID) {
+	t.Helper()
+	require.NotEqual(t, givenUp, repeated)
+	m.Run(70_000)
+	require.Equal(t, []string{"", "", ""}, m.States(givenUp))
+	require.Equal(t, 1, m.CountInState(repeated, "queued"), m.States(repeated))
+}
+
+// Node 1 gets a copy, and its links fail before the recall arrives. The producer repeats its command meanwhile.
+func TestRecallIsRepeatedOverANewLink(t *testing.T) {
+	t.Parallel()
+	m := storetest.NewMesh(t, 3)
+	id := addAndGiveUp(m, 0)
+	m.Nodes[1].Silent = true
+	m.Fail(1)
+	require.True(t, m.Nodes[1].S.Table.Lives(&id))
+	repeated := m.Nodes[2].AddUnique(m.Unique("key", 2, 60))
+	m.Pass(50)
+	m.Connect(1)
+	requireOnly(t, m, repeated(), id)
+}
+
+// Node 1 is too slow for the producer and for its repeated command. When it catches up, it reads the claim before the recall.
+func TestClaimThatNobodyAwaitsDoesNotKeepACopy(t *testing.T) {
+	t.Parallel()
+	m := storetest.NewMesh(t, 3)
+	m.AOFDelay = map[[2]int]unit.Millis{{0, 1}: 3000}
+	id := addAndGiveUp(m, 1000)
+	m.AOFDelay = nil
+	m.ExtraDelay = map[[2]int]unit.Millis{{2, 1}: 2000}
+	repeated := m.Nodes[2].AddUnique(m.Unique("key", 2, 60))
+	m.ExtraDelay = nil
+	m.Nodes[1].Silent = true
+	m.Fail(1)
+	m.Pass(500)
+	m.Nodes[1].Alive = true
+	m.UpdateViews()
+	m.Pass(2000)
+	require.True(t, m.Nodes[1].S.Table.Lives(&id))
+	requireOnly(t, m, repeated(), id)
+}
+
+// The job that a repeated command has found gets a copy at its origin again. That node must not deny it later.
+func TestRecallIsNotRepeatedByAHolder(t *testing.T) {
+	t.Parallel()
+	m := storetest.NewMesh(t, 3)
+	id := addHalf(m, 3, 1, 2)
+	origin := m.Nodes[0]
+	m.Heal()
+	m.CutLinks[[2]int{0, 2}] = true
+	m.Pass(5)
+	m.Partition([]int{0}, []int{1, 2})
+	origin.Apply(func(s *protocol.Shard) { s.GiveUp(m.Now, &id, &origin.Fx) })
+	origin.Silent = true
+	m.Fail(0)
+	repeated := m.Nodes[2].AddUnique(m.Unique("key", 2, 60))
+	m.Pass(50)
+	require.Equal(t, id, repeated())
+	m.Heal()
+	m.Connect(0)
+	m.Run(8000)
+	require.True(t, origin.S.Table.Lives(&id), m.States(id))
+	m.Connect(0)
+	m.Pass(5)
+	for _, n := range m.Nodes[1:] {
+		require.True(t, n.S.Table.Confirmed(n.S.Table.Handle(&id)).Has(n.NumberOf(0)), "node %d counts the copy", n.Num)
+	}
+	require.Equal(t, 1, m.CountInState(id, "queued"), m.States(id))
+}

@@ -182,8 +182,11 @@ func (s *Shard) missGotJob(id *jobid.ID, node nodeset.Node) {
 }
 
 // ResendCopies is called when links to or from some nodes were replaced. Copies that they have not confirmed are sent again: at once
-// if a producer waits.
+// if a producer waits. So are recalls.
 func (s *Shard) ResendCopies(now unit.Millis, cursor *model.Cursor, replaced nodeset.Set) {
+	if cursor.AtStart() {
+		s.Claims.noteNewLinks(now, replaced)
+	}
 	for h := range s.Table.Walk(cursor) {
 		sent := s.Table.Sent(h)
 		if sent.And(replaced).Empty() {

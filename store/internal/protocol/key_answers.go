@@ -66,6 +66,11 @@ func (k *Claims) onClaim(now unit.Millis, from nodeset.Node, m *wire.Claim, fx *
 	if !counted.IsZero() {
 		answer.Holding = s.holdingOf(now, &counted)
 	}
+	// The claim may have stopped waiting for this node, and added a job of its own. If it has heard of this one, it asks again.
+	unnamed := answer.HasCopy && counted != m.TakenBy
+	if unnamed && answer.InDoubt && s.isProvisional(s.Table.Handle(&counted)) {
+		answer.HasCopy = false
+	}
 	if answer.HasCopy {
 		h := s.Table.Handle(&counted)
 		s.makeFirm(h)

@@ -52,6 +52,8 @@ type Claims struct {
 	byTicket map[jobid.ID]*claim    // those with REPLACE that have asked
 	first    map[unique.Name]*claim // the first one for each key; the others wait in its next
 	next     unit.Millis            // when one has something to do, at the earliest
+
+	recalls recalls // of jobs that were given up; see copy_recall.go
 }
 
 // claim is an ADDJOB that waits until its key is known to be free.
@@ -253,11 +255,14 @@ func (k *Claims) ask(now unit.Millis, c *claim, fx *model.Effects) {
 			k.beginRound(now, c, fx)
 			return
 		}
-		if !k.hasEnoughCopies(now, c, &c.spec) {
+		switch {
+		case k.hasEnoughCopies(now, c, &c.spec):
+			k.end(now, c, s.promise(now, id, &c.spec, c.copies[id], fx), fx)
+		case c.sure == 1: // provisional copies count only in a round that names their job
+			k.beginRound(now, c, fx)
+		default:
 			k.awaitCopies(now, c, fx)
-			return
 		}
-		k.end(now, c, s.promise(now, id, &c.spec, c.copies[id], fx), fx)
 	case c.spec.SameLinks && !c.linked.In(c.told):
 		k.end(now, c, model.ErrLinkLost, fx)
 	case c.told.Len()+1 < s.quorum():
@@ -383,6 +388,7 @@ func (k *Claims) tick(now unit.Millis, fx *model.Effects) {
 		return
 	}
 	k.next = model.MaxTime
+	k.repeatRecalls(fx)
 	byID := func(a, b *claim) int { return jobid.Compare(a.spec.ID, b.spec.ID) }
 	for _, c := range slices.SortedFunc(maps.Values(k.first), byID) { // the same order in each simulation
 		switch {
