@@ -112,6 +112,9 @@ func (qs *Queues) GiveUp(id *jobid.ID, logged *shards.AOFPos) (confirmed int, si
 	err = qs.shards.OnJob(id, logged, func(s *store.Shard, now unit.Millis, fx *model.Effects) {
 		confirmed, set, ok = s.GiveUp(now, id, fx)
 	})
+	if ok {
+		qs.shards.LeaveLines(*id)
+	}
 	silent = qs.peers.Names(set)
 	slices.Sort(silent)
 	return confirmed, silent, ok, err

@@ -1,6 +1,7 @@
 package shards
 
 import (
+	"slices"
 	"sync"
 	"sync/atomic"
 
@@ -15,6 +16,9 @@ import (
 
 // A large body or result enters a link only when the peer has read nearly everything before it. Until then it stays in the store, and
 // its job stands in a line for that link. So producers wait in the order of their arrival, and small messages pass.
+//
+// If producers give up while they are first in line, those behind them have little time left too. Each would time out while its body is on
+// the way, and the link would be busy without adding a job. So after such a failure, the newest job gets the next turn.
 
 const (
 	turnsEvery  = 1       // ms between two looks at the links while jobs wait
@@ -39,6 +43,28 @@ type line struct {
 	jobs    []jobid.ID
 	has     map[jobid.ID]bool
 	movedAt unit.Millis
+	tooLong bool // since the last turn, the producer of the first job has given up
+}
+
+// take removes the job whose turn has come. The line must have one.
+func (l *line) take() jobid.ID {
+	at := 0
+	if l.tooLong {
+		at = len(l.jobs) - 1
+	}
+	l.tooLong = false
+	id := l.jobs[at]
+	l.remove(at)
+	return id
+}
+
+func (l *line) remove(at int) {
+	delete(l.has, l.jobs[at])
+	if at == 0 { // without moving the others
+		l.jobs = l.jobs[1:]
+		return
+	}
+	l.jobs = slices.Delete(l.jobs, at, at+1)
 }
 
 // IsClear implements model.Links.
@@ -79,11 +105,8 @@ func (t *turns) next() (peer nodeset.Node, id jobid.ID, ok bool) {
 		up := t.Peers.Link(peer).Up
 		competes := now-l.movedAt >= turnOverdue && t.Peers.TakesLarge(peer)
 		if up && len(l.jobs) > 0 && (competes || t.isIdle(peer)) {
-			id = l.jobs[0]
-			l.jobs = l.jobs[1:]
 			l.movedAt = now
-			delete(l.has, id)
-			return peer, id, true
+			return peer, l.take(), true
 		}
 		if !up || len(l.jobs) == 0 {
 			t.asked = t.asked.Without(peer)
@@ -95,6 +118,20 @@ func (t *turns) next() (peer nodeset.Node, id jobid.ID, ok bool) {
 		t.due.Store(clock.Never)
 	}
 	return 0, id, false
+}
+
+// LeaveLines is called when the producer of a job has given up. If the job stays, its timer lines it up again.
+func (ss *Shards) LeaveLines(id jobid.ID) {
+	t := &ss.turns
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	for _, l := range t.lines {
+		if l.has[id] {
+			at := slices.Index(l.jobs, id)
+			l.tooLong = l.tooLong || at == 0
+			l.remove(at)
+		}
+	}
 }
 
 // TurnsDue returns when GiveTurns must be called next. It takes no lock.
