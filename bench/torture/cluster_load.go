@@ -1,12 +1,9 @@
 package torture
 
 import (
-	"context"
 	"math/rand/v2"
 	"strconv"
 	"time"
-
-	"github.com/disqo/disqo/server/resp/respconn"
 )
 
 // shelfShare says that one of so many jobs waits until the end. It is odd, so that some have two copies and some have three.
@@ -51,10 +48,7 @@ func (t *clusterTorture) newLoad() *load {
 	b.queue = clusterQueue
 	b.count = 8
 	b.movesOn = true
-	dial := func(ctx context.Context, node int, timeout time.Duration) (*respconn.Conn, error) {
-		return t.nodes.net.dial(ctx, t.nodes.all[node].addr(), timeout)
-	}
-	return newLoad(t.check, b, brokers{count: len(t.nodes.all), dial: dial}, t.o.Seed, t.o.Producers, t.o.Consumers)
+	return newLoad(t.check, b, brokers{count: len(t.nodes.all), dial: t.nodes.dial}, t.o.Seed, t.o.Producers, t.o.Consumers)
 }
 
 // nextJob chooses the next job of Cluster.

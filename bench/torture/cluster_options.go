@@ -16,6 +16,7 @@ import (
 type ClusterOptions struct {
 	Server       string        // path of the binary, default ./disqo
 	Directives   []string      // arguments of each node besides --bind, --port and --dir, default ClusterDirectives
+	Secure       bool          // the nodes have TLS, passwords and a cluster secret
 	Dir          string        // where to create a directory for each run, default the system's directory for temporary files
 	Nodes        int           // number of nodes, 3 to 100, default 5; 3 for ClusterProbe
 	Faults       []string      // from ClusterFaults, or "none"; default all; kill-one and freeze for ClusterProbe

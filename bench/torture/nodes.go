@@ -13,6 +13,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/disqo/disqo/server/resp/respconn"
 	"github.com/disqo/disqo/server/tests/process"
 )
 
@@ -34,6 +35,7 @@ type nodes struct {
 	local      []string // the option that limits a command to one node, if the broker has it; meet sets it
 	path       string   // path of the binary
 	directives []string
+	security   *process.Security // nil without ClusterOptions.Secure
 	net        nodeNetwork
 	all        []*clusterNode
 	lost       []string // ids of the nodes that were replaced and that the others still know
@@ -62,6 +64,15 @@ func startNodes(ctx context.Context, o *ClusterOptions, fault, dir string) (ns *
 		ns.directives = slices.Concat(o.Directives, replaceDirectives(ctx, ns.path, o.ReplaceEvery))
 	} else if ns.net, err = newNetwork(o.Nodes); err != nil {
 		return ns, err
+	}
+	if o.Secure {
+		var ips []string
+		for i := range o.Nodes {
+			ips = append(ips, ns.net.addr(i))
+		}
+		if ns.security, err = process.NewSecurity(dir, ips...); err != nil {
+			return ns, fmt.Errorf("bench: %w", err)
+		}
 	}
 	for i := range o.Nodes {
 		n := &clusterNode{index: i, ip: ns.net.addr(i), dir: filepath.Join(dir, fmt.Sprintf("node%d", i+1))}
@@ -94,8 +105,9 @@ func (ns *nodes) start(ctx context.Context, i int) error {
 	if err := os.MkdirAll(n.dir, 0o755); err != nil {
 		return fmt.Errorf("bench: %w", err)
 	}
+	port := int(n.port.Load())
 	p, err := process.Launch(ctx, process.Program{
-		Path: ns.path, Args: process.Flags(n.ip, int(n.port.Load()), n.dir, ns.directives...), Dir: n.dir, Addr: n.addr(),
+		Path: ns.path, Args: process.Flags(n.ip, port, n.dir, slices.Concat(ns.security.Flags(port), ns.directives)...), Dir: n.dir, Addr: n.addr(),
 		Output: n.log, Start: func(c *exec.Cmd) error { return ns.net.start(i, c) },
 	})
 	if err != nil {
@@ -221,9 +233,18 @@ func (ns *nodes) heal(ctx context.Context, s *faultPlan) error {
 	return errors.Join(errs...)
 }
 
+// dial connects a client to node i.
+func (ns *nodes) dial(ctx context.Context, i int, timeout time.Duration) (*respconn.Conn, error) {
+	c, err := ns.net.dial(ctx, ns.all[i].addr(), timeout)
+	if err != nil {
+		return nil, err
+	}
+	return ns.security.LogIn(c)
+}
+
 // ask sends a command to node i over a new connection. It returns the reply, a string or an integer, as text.
 func (ns *nodes) ask(ctx context.Context, i int, args ...string) (string, error) {
-	c, err := ns.net.dial(ctx, ns.all[i].addr(), process.AskTimeout)
+	c, err := ns.dial(ctx, i, process.AskTimeout)
 	if err != nil {
 		return "", err
 	}

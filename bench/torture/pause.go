@@ -74,7 +74,7 @@ func addBacklog(ctx context.Context, ns *nodes, s *faultPlan, round int) (*backl
 
 // fill adds jobs at node i, until it and the nodes before it have their share.
 func (b *backlog) fill(ctx context.Context, i, copies int) error {
-	c, err := b.nodes.net.dial(ctx, b.nodes.all[i].addr(), patient.timeout)
+	c, err := b.nodes.dial(ctx, i, patient.timeout)
 	if err != nil {
 		return err
 	}
@@ -113,7 +113,7 @@ func (b *backlog) work(ctx context.Context, s *faultPlan) (stop func()) {
 
 // workAt fetches and acknowledges jobs at node i, until ctx ends or there is an error.
 func (b *backlog) workAt(ctx context.Context, i int) error {
-	c, err := b.nodes.net.dial(ctx, b.nodes.all[i].addr(), patient.timeout)
+	c, err := b.nodes.dial(ctx, i, patient.timeout)
 	if err != nil {
 		return err
 	}

@@ -149,7 +149,7 @@ func (p *clusterProbe) wait(ctx context.Context, d time.Duration) error {
 func (p *clusterProbe) copies(ctx context.Context, ids []string) ([]int, error) {
 	holders := make([]int, len(ids))
 	for _, n := range p.nodes.all {
-		c, err := p.nodes.net.dial(ctx, n.addr(), process.AskTimeout)
+		c, err := p.nodes.dial(ctx, n.index, process.AskTimeout)
 		if err != nil {
 			return nil, err
 		}

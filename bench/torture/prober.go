@@ -28,7 +28,7 @@ func (b *prober) run(ctx context.Context, ns *nodes, i int) {
 	defer tick.Stop()
 	for {
 		if c == nil {
-			c, _ = ns.net.dial(ctx, ns.all[i].addr(), hasty.timeout)
+			c, _ = ns.dial(ctx, i, hasty.timeout)
 		}
 		if c != nil {
 			c.Timeout = probeTimeout

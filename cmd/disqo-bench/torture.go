@@ -53,6 +53,7 @@ Fails if a job was lost or unexpected, if one came twice though there was no fau
 still hold jobs after the drain, or if too little was added for the run to show anything.`, stderr)
 	f.StringVar(&o.Server, "server", "./disqo", "the broker's binary")
 	directives := f.String("directives", torture.ClusterDirectives, "arguments of each node besides --bind, --port and --dir")
+	f.BoolVar(&o.Secure, "secure", false, "give the nodes TLS, passwords and a cluster secret")
 	f.StringVar(&o.Dir, "dir", "", "directory for temporary files (default: the system's)")
 	faults := f.String("faults", "", "faults to inject, separated by commas: "+strings.Join(torture.ClusterFaults, ", ")+", none; default all but none")
 	f.IntVar(&o.Nodes, "nodes", 0, "nodes of the cluster; default 5, or 3 for a probe")

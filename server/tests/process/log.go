@@ -8,8 +8,9 @@ import (
 // logTail is how many bytes of a log are kept for error messages.
 const logTail = 32 << 10
 
-// readyLine matches only a complete line, so the rest of the line is in the log when the address becomes known.
-var readyLine = regexp.MustCompile(`addresses="?\[+([0-9.]+:\d+).*\n`)
+// readyLine matches only a complete line, so the rest of the line is in the log when the address becomes known. It finds
+// the address for TLS only if there is no other.
+var readyLine = regexp.MustCompile(`(?:addresses|addresses=\[\] .* tls)="?\[+([0-9.]+:\d+).*\n`)
 
 // log collects the output of a process, and finds its address there. It is safe for concurrent use.
 type log struct {

@@ -3,10 +3,8 @@
 package processes
 
 import (
-	"net"
+	"net/netip"
 	"slices"
-
-	"github.com/stretchr/testify/require"
 
 	"github.com/disqo/disqo/server/tests/servertest"
 )
@@ -14,9 +12,7 @@ import (
 // restart starts a node whose process has ended again, with the same directory and ports.
 func (s *testCluster) restart(node int) {
 	s.t.Helper()
-	_, port, err := net.SplitHostPort(s.nodes[node].Addr)
-	require.NoError(s.t, err)
-	s.nodes[node] = servertest.ExecIn(s.t, s.nodes[node].Dir, append([]string{"--port", port}, s.directives...)...)
+	s.nodes[node] = s.start(s.nodes[node].Dir, int(netip.MustParseAddrPort(s.nodes[node].Addr).Port()))
 	s.c[node] = s.nodes[node].Dial(s.t)
 }
 

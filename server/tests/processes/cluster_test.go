@@ -1,6 +1,7 @@
 package processes
 
 import (
+	"slices"
 	"strconv"
 	"testing"
 
@@ -16,21 +17,28 @@ type testCluster struct {
 	nodes      []*servertest.Process
 	c          []*servertest.Client
 	directives []string
+	security   *process.Security // may be nil
 }
 
 // cluster starts n nodes, on ports where they can be restarted.
 func cluster(t *testing.T, n int, directives ...string) *testCluster {
 	t.Helper()
-	s := &testCluster{t: t, directives: directives}
-	var addrs []string
+	s := &testCluster{t: t, directives: directives, security: servertest.SecureIfAsked(t)}
 	for range n {
-		p := servertest.Exec(t, append([]string{"--port", strconv.Itoa(process.FreePort())}, directives...)...)
+		p := s.start(t.TempDir(), process.FreePort())
 		s.nodes = append(s.nodes, p)
 		s.c = append(s.c, p.Dial(t))
-		addrs = append(addrs, p.Addr)
 	}
-	servertest.JoinAt(t, addrs...)
+	servertest.JoinProcesses(t, s.nodes...)
 	return s
+}
+
+// start starts a process with the directives of the cluster.
+func (s *testCluster) start(dir string, port int) *servertest.Process {
+	s.t.Helper()
+	p := servertest.ExecIn(s.t, dir, slices.Concat([]string{"--port", strconv.Itoa(port)}, s.security.Flags(port), s.directives)...)
+	p.Security = s.security
+	return p
 }
 
 // eventually waits until a condition is true.
