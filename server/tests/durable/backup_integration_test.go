@@ -126,7 +126,7 @@ func TestBackupToAnotherFileSystem(t *testing.T) {
 	t.Parallel()
 	c := startWithLog(t, t.TempDir(), "everysec").Dial(t)
 	c.Job("q", "x")
-	path := filepath.Join(smallDisk(t, 1<<20), "copy")
+	path := filepath.Join(servertest.SmallDisk(t, 1<<20), "copy")
 	const want = `/copy is not on the same file system as .*/appendonlydir, and a backup is made of hard links: give a path on that one`
 	require.Regexp(t, want, c.Do("BACKUP", path))
 	left, err := os.ReadDir(path)

@@ -12,7 +12,6 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
-	"golang.org/x/sys/unix"
 
 	"github.com/disqo/disqo/server/tests/servertest"
 )
@@ -31,23 +30,6 @@ func btrfsDisk(t *testing.T) string {
 	}
 	t.Cleanup(func() { require.NoError(t, exec.Command("umount", "-l", dir).Run()) })
 	return dir
-}
-
-// fillDisk fills a disk completely with one file.
-func fillDisk(t *testing.T, path string) {
-	t.Helper()
-	file, err := os.Create(path)
-	require.NoError(t, err)
-	defer file.Close()
-	size := int64(0)
-	for step := int64(64 << 20); step >= 4<<10; {
-		if err := unix.Fallocate(int(file.Fd()), 0, size, step); err != nil {
-			step /= 2
-			continue
-		}
-		size += step
-	}
-	require.NoError(t, unix.Syncfs(int(file.Fd())))
 }
 
 // addUntilFull adds jobs until ADDJOB returns an error. It returns the IDs and the error.
@@ -87,7 +69,7 @@ func checkQueued(t *testing.T, c *servertest.Client, ids []string) {
 func TestDiskFilledByOthers(t *testing.T) {
 	t.Parallel()
 	for name, disk := range map[string]func(*testing.T) string{
-		"tmpfs": func(t *testing.T) string { return smallDisk(t, 16<<20) }, "btrfs": btrfsDisk,
+		"tmpfs": func(t *testing.T) string { return servertest.SmallDisk(t, 16<<20) }, "btrfs": btrfsDisk,
 	} {
 		for _, policy := range []string{"always", "everysec"} {
 			t.Run(name+", "+policy, func(t *testing.T) {
@@ -101,7 +83,7 @@ func TestDiskFilledByOthers(t *testing.T) {
 				for range 100 {
 					ids = append(ids, c.Job("q", "body"))
 				}
-				fillDisk(t, filepath.Join(root, "filler"))
+				servertest.FillDisk(t, filepath.Join(root, "filler"))
 				eventually(t, "ADDJOB returns an error", func() bool {
 					reply := c.Do("ADDJOB", "q", strings.Repeat("x", 20_000), "0")
 					if reply[0] == '+' {
@@ -115,7 +97,7 @@ func TestDiskFilledByOthers(t *testing.T) {
 				}
 				ack(ids[:50])
 				p.Kill(t)
-				fillDisk(t, filepath.Join(root, "filler2"))
+				servertest.FillDisk(t, filepath.Join(root, "filler2"))
 				p = startWithLog(t, dir, policy, "--aof-segment-size", "1mb", "--pidfile", "disqo.pid")
 				c = p.Dial(t)
 				require.Equal(t, fmt.Sprint(len(ids)-50), info(c, "registered_jobs"))
@@ -136,7 +118,7 @@ func TestFullDiskOfEachPolicy(t *testing.T) {
 	for _, policy := range policies {
 		t.Run(policy, func(t *testing.T) {
 			t.Parallel()
-			dir := smallDisk(t, 16<<20)
+			dir := servertest.SmallDisk(t, 16<<20)
 			p := startWithLog(t, dir, policy, "--aof-segment-size", "1mb")
 			c := p.Dial(t)
 			body := strings.Repeat("x", 1000)
@@ -176,7 +158,7 @@ func TestFullDiskOfEachPolicy(t *testing.T) {
 // If a few jobs in all parts of a full log remain, only a rewrite can free space.
 func TestFullDiskNeedsRewrite(t *testing.T) {
 	t.Parallel()
-	dir := smallDisk(t, 12<<20)
+	dir := servertest.SmallDisk(t, 12<<20)
 	p := startWithLog(t, dir, "everysec", "--aof-segment-size", "1mb", "--auto-aof-rewrite-min-size", "2mb")
 	c := p.Dial(t)
 	ids, refusal := addUntilFull(c, strings.Repeat("x", 1000))
@@ -199,7 +181,7 @@ func TestFullDiskNeedsRewrite(t *testing.T) {
 // Jobs can be acknowledged in any order on a full disk, also after restarts. In the end this frees space.
 func TestFullDiskAnyOrder(t *testing.T) {
 	t.Parallel()
-	dir := smallDisk(t, 24<<20)
+	dir := servertest.SmallDisk(t, 24<<20)
 	args := []string{"--aof-segment-size", "1mb"}
 	p := startWithLog(t, dir, "everysec", args...)
 	c := p.Dial(t)
@@ -222,17 +204,6 @@ func TestFullDiskAnyOrder(t *testing.T) {
 	acknowledge(t, c, ids)
 	eventually(t, "ADDJOB works again", func() bool { return strings.HasPrefix(c.Do("ADDJOB", "q", "more", "0"), "+") })
 	eventually(t, "the log says that there is space again", func() bool { return strings.Contains(p.Log(), "has space again") })
-}
-
-// smallDisk mounts a file system of this size.
-func smallDisk(t *testing.T, bytes int) string {
-	t.Helper()
-	dir := t.TempDir()
-	if err := unix.Mount("tmpfs", dir, "tmpfs", 0, fmt.Sprint("size=", bytes)); err != nil {
-		servertest.Missing(t, "only root can mount a tmpfs: %v", err)
-	}
-	t.Cleanup(func() { require.NoError(t, unix.Unmount(dir, unix.MNT_DETACH)) })
-	return dir
 }
 
 // A job that is delayed for a day does not keep the old log on disk. Whenever the compactor has caught up with the client, the log
