@@ -79,6 +79,7 @@ type Log struct {
 	wantedSize   int64      // size of the first spare that a waiting record needs
 	awaitedSize  int64      // the same for the buffer, which cannot be refused
 	spareBlocked *FullError // why no spare can be made; nil if that is possible
+	starved      bool       // an urgent reservation has waited in vain, and the AOF has gained no space since
 	writeBlocked *FullError // why the head cannot be written or synced; nil if that is possible
 	syncBlocked  *FullError // set if the last sync found no space: its data must be written again
 	sealing      bool       // the head is being sealed, so its successor must not be removed
@@ -227,6 +228,13 @@ func (l *Log) Full() *FullError {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	return cmp.Or(l.headBlocked(), l.spareBlocked)
+}
+
+// Starved reports whether the disk is so full that not even acknowledgements can be written.
+func (l *Log) Starved() bool {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.starved
 }
 
 // headBlocked returns why the head cannot be written or synced for now, or nil. The caller holds mu.

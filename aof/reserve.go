@@ -76,6 +76,7 @@ func (l *Log) Reserve(n int, c Class, timeout time.Duration) error {
 	l.pendingCount.Add(-1)
 	l.grant()
 	if full := cmp.Or(l.headBlocked(), l.spareBlocked); full != nil {
+		l.starved = l.starved || c == Urgent
 		return full
 	}
 	return ErrBusy
@@ -152,6 +153,9 @@ func (l *Log) grant() {
 	clear(l.pending[len(waiting):])
 	l.pending = waiting
 	l.hurryIfAwaited()
+	if l.starved && l.headBlocked() == nil && l.capacity() > l.kept(Urgent)+l.leeway()/2 {
+		l.starved = false
+	}
 	fastLimit := int64(-1)
 	if len(l.pending) == 0 && l.err == nil && !l.closing && l.headBlocked() == nil && !l.needsSpare() {
 		fastLimit = l.bufferLimit

@@ -6,7 +6,7 @@
 //   - Of two leaders that meet, the one with more followers stays, then the older one, then the one with the lower id.
 //   - If nobody leads, the best candidate takes the lead, unless a leader that this node cannot reach is still alive.
 //   - A leader needs half of the nodes that are not gone. So during the first seconds of a partition, only the larger side has one.
-//   - A leader that is about to go, or slow, resigns if a peer is not.
+//   - A leader that is about to go, slow or short of room resigns if a peer is not.
 //   - A node that has started or stood still first searches for its peers.
 //
 // The package has no I/O, no clock and no lock. Times are in milliseconds.
@@ -33,7 +33,8 @@ type Node struct {
 	Zone   string
 	Status Status
 
-	ReachesAll bool // it has a link to each peer that this node has one to; only a slow node needs to know
+	Roomier    bool // this node is short of memory or disk space, and the peer has room for the leader's queues
+	ReachesAll bool // it has a link to each peer that this node has one to; only set if this node is slow, or with Roomier
 }
 
 // Facts is what a node knows when it decides.
@@ -170,7 +171,7 @@ func stays(a, b *Node) bool {
 	return cmp.Or(cmp.Compare(b.Status.Followers, a.Status.Followers), cmp.Compare(a.Status.Term, b.Status.Term), bytes.Compare(a.ID[:], b.ID[:])) < 0
 }
 
-// shouldResign reports whether this node is about to go, and a peer stays, or whether it is slow, and a peer is healthy.
+// shouldResign reports whether this node is about to go, and a peer stays, or whether it is slow or short of room, and a peer is healthy.
 func (e *Election) shouldResign(f *Facts) bool {
 	if f.Busy && f.Fitness < wire.Ending { // its successor would serve no list until that command has ended
 		return false
@@ -179,7 +180,9 @@ func (e *Election) shouldResign(f *Facts) bool {
 		if f.Fitness >= wire.Leaving {
 			return p.Status.Fitness < min(f.Fitness, wire.Ending)
 		}
-		return f.Slow && !p.Status.Slow && p.Status.Fitness <= f.Fitness && p.ReachesAll
+		faster := f.Slow && p.Status.Fitness <= f.Fitness
+		roomier := p.Roomier && p.Status.Fitness == wire.Fit
+		return (faster || roomier) && !p.Status.Slow && p.ReachesAll
 	})
 }
 

@@ -26,6 +26,7 @@ type testNode struct {
 	zone       string
 	fitness    wire.Fitness
 	down, slow bool
+	roomy      bool // it has room for the queues of a full leader
 }
 
 func idOf(i int) nodeset.ID { return nodeset.ID{byte(100 - i)} }
@@ -47,7 +48,8 @@ func (g *group) run(ms unit.Millis) {
 			facts[i] = Facts{Now: g.now, Timeout: timeout, ID: idOf(i), Zone: n.zone, Fitness: n.fitness, Slow: n.slow, Busy: n.busy, Members: len(g.nodes) - 1}
 			for k, p := range g.nodes {
 				if k != i && !p.down && !g.cut[[2]int{min(i, k), max(i, k)}] {
-					facts[i].Peers = append(facts[i].Peers, Node{ID: idOf(k), Number: nodeset.Node(k), Zone: p.zone, Status: p.Status(), ReachesAll: true})
+					facts[i].Peers = append(facts[i].Peers, Node{ID: idOf(k), Number: nodeset.Node(k), Zone: p.zone, Status: p.Status(), ReachesAll: true,
+						Roomier: p.roomy && n.fitness == wire.Full})
 				} else if k != i && g.early {
 					facts[i].Absent++
 				} else if k != i {
@@ -200,6 +202,24 @@ func TestSlowLeaderResignsForAHealthyNode(t *testing.T) {
 	g.run(100)
 	require.Equal(t, []int{2, 2, 2}, g.leaders())
 	g.nodes[2].slow = true
+	g.run(100)
+	require.Equal(t, []int{2, 2, 2}, g.leaders())
+}
+
+func TestFullLeaderResignsOnlyForANodeWithRoom(t *testing.T) {
+	t.Parallel()
+	g := newGroup(3)
+	g.nodes[0].fitness = wire.Full
+	g.run(100)
+	require.Equal(t, []int{0, 0, 0}, g.leaders(), "the others are nearly as full")
+	g.nodes[1].roomy = true
+	g.nodes[1].fitness = wire.Full
+	g.run(100)
+	require.Equal(t, []int{0, 0, 0}, g.leaders(), "that node was full a moment ago")
+	g.nodes[2].roomy = true
+	g.run(100)
+	require.Equal(t, []int{2, 2, 2}, g.leaders())
+	g.nodes[0].fitness = wire.Fit
 	g.run(100)
 	require.Equal(t, []int{2, 2, 2}, g.leaders())
 }

@@ -20,6 +20,7 @@ type Sickness struct {
 
 var (
 	diskHangs       = &Sickness{"disk-hangs", "the disk of its append-only file does not respond"}
+	diskFull        = &Sickness{"disk-full", "the disk of its append-only file is full, and the space that it had reserved is used up"}
 	inboundBlocked  = &Sickness{"inbound-blocked", "the other nodes do not connect to it: a firewall blocks them, or they have forgotten it"}
 	outboundBlocked = &Sickness{"outbound-blocked", "it cannot connect to the other nodes, although they connect to it"}
 	noMajority      = &Sickness{"no-majority", peers.NoMajority}
@@ -114,7 +115,7 @@ func (d *doctor) check() {
 	}
 	d.suspended = suspend
 	d.logMajority()
-	if fault == diskHangs {
+	if fault == diskHangs || fault == diskFull {
 		b.eachClient(killIfAwaitsLog)
 	}
 }
@@ -153,6 +154,9 @@ func (d *doctor) findFault() (fault *Sickness, lasted time.Duration) {
 	}
 	if blocking >= threshold || background >= max(timeout, threshold) {
 		return diskHangs, max(blocking, background)
+	}
+	if b.Node.AOF.Starved() && b.Node.Peers.Size() > 1 { // it could neither deliver its jobs nor hand them over
+		return diskFull, threshold
 	}
 	switch b.Node.Peers.BlockedLinks(threshold) {
 	case replication.Inbound:

@@ -36,7 +36,7 @@ var refusalCauses = [...]struct {
 }{
 	{admission.Disk, 3, "the disk of the append-only file is full: no job is added until there is space; free some, or let workers finish jobs"},
 	{admission.Memory, 2, "its memory is full; " + memoryAdvice},
-	{admission.Peers, 2, "too few other nodes have memory for the copies; " + memoryAdvice},
+	{admission.Peers, 2, "too few other nodes have room for the copies; " + memoryAdvice},
 	{admission.Leader, 2, "the leader has no memory for lists, sorted sets, tubes and ORDERED queues; " + memoryAdvice},
 	{admission.LargeQueues, 1, "memory is nearly full, so only small queues may grow; " + memoryAdvice},
 }

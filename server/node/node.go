@@ -115,7 +115,7 @@ func New(o Options) (*Node, error) {
 	n.Recovery = recovery.New(c, p, ss, n.Stats)
 	n.Departure = departure.New(h, c, p, n.Rounds, ss, n.Recovery)
 	n.Leader = leader.New(h, leader.Options{
-		Clock: c, Alarm: alarm, Peers: p, Rounds: n.Rounds, Shards: ss, Rules: &n.Rules, Recovery: n.Recovery,
+		Clock: c, Alarm: alarm, Peers: p, Rounds: n.Rounds, Shards: ss, Gate: n.Admission, Rules: &n.Rules, Recovery: n.Recovery,
 		OnChange: o.OnLeader, OnForwarded: o.OnForwarded,
 	})
 	n.intake = intake.New(p, ss, n.Admission, &n.Rules, n.Leader)

@@ -86,24 +86,30 @@ func (n scheduleNode) Update(name string, textSize int, urgent bool, change func
 	return n.Shards.Apply(n.Shards.ByQueue([]byte(name)), need, logged, func(s *store.Shard, now unit.Millis, fx *model.Effects) { change(s, now, fx) })
 }
 
-// Rank puts a node that leaves the cluster last. A silent peer keeps its place until it is absent, because only its link may be broken.
+// Rank puts full nodes behind those with room, and a node that leaves the cluster last.
+// A silent peer keeps its place until it is absent, because only its link may be broken.
 func (n scheduleNode) Rank(name, queue string, order schedule.Order) (rank int) {
 	v := n.Peers.View()
 	leaderFirst := order == schedule.LeaderFirst && n.Leader.IsList([]byte(queue))
-	weightOf := func(id nodeset.ID, leads bool) uint64 {
-		if leaderFirst && leads {
+	weightOf := func(id nodeset.ID, leads, full bool) uint64 {
+		const hasRoom = 1 << 63
+		weight := rendezvous.Weight(name, id[:]) >> 1
+		switch {
+		case leaderFirst && leads:
 			return math.MaxUint64
+		case full:
+			return weight
 		}
-		return rendezvous.Weight(name, id[:])
+		return hasRoom | weight
 	}
 	own := uint64(0)
 	if !n.Self.Leaving() {
-		own = weightOf(n.Self.NodeID(), v.Role.Leads())
+		own = weightOf(n.Self.NodeID(), v.Role.Leads(), n.Shards.IsFull())
 	}
 	unlinked := false
 	leavers := v.Ready.Minus(v.Reachable)
 	for number := range v.Known.Minus(v.Gone).Minus(leavers).Each {
-		if v.Absent[number] == 0 && weightOf(n.Peers.Index.ID(number), number == v.Leader) > own {
+		if v.Absent[number] == 0 && weightOf(n.Peers.Index.ID(number), number == v.Leader, v.Full.Has(number)) > own {
 			rank++
 			unlinked = unlinked || v.Distant.Has(number)
 		}
@@ -167,10 +173,10 @@ func (n scheduleNode) CauseOf(err error) wire.SkipCause {
 		return wire.SkipQuota
 	case rule != nil:
 		return wire.SkipSettings
+	case errors.As(err, new(*aof.FullError)), isAny(aof.ErrBusy, admission.ErrPeersDisks):
+		return wire.SkipDisk
 	case isFull, shortOfMemory:
 		return wire.SkipMemory
-	case errors.As(err, new(*aof.FullError)), isAny(aof.ErrBusy):
-		return wire.SkipDisk
 	case isShort, isAny(model.ErrRefused, model.ErrTooFewNodes):
 		return wire.SkipCopies
 	}

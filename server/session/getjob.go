@@ -47,7 +47,7 @@ func (s *Session) Get(req *GetJob) {
 	}
 	s.Consumer.Asks(req.Queues)
 	var refusal string
-	if s.forwarded != nil && req.NoHang && !req.Urgent && !s.Exec.IsRunning() && len(req.Queues) > 1 { // the client's node looks into the other queues
+	if s.forwarded != nil && req.Shares != nil && !req.Urgent && !s.Exec.IsRunning() && len(req.Queues) > 1 { // the client's node looks into the other queues
 		refusal = s.Requests.leadersTurns(req)
 	} else {
 		req.Queues, refusal = s.AdmitQueues(s.Node, req.Queues)

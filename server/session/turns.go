@@ -78,7 +78,7 @@ func (q *requests) namesPlainQueue(r *request) bool {
 func (q *requests) leadersPart(r *request) []byte {
 	s := q.s
 	r.split = false
-	if !q.namesPlainQueue(r) {
+	if !q.namesPlainQueue(r) || s.Node.Leader.StandsIn() {
 		return r.words
 	}
 	get := q.getOf(r)

@@ -28,7 +28,8 @@ import (
 //	Placement of jobs
 //	Reachable     it is not failed, suspect or leaving             it counts for REPLICATE; see also NeedsLeavers
 //	Available()   it is Reachable and Ready                        it is the first choice for copies and jobs
-//	Full          it is Reachable, but short of memory             it takes no copies
+//	Short         it is Reachable, and has little room left        it may refuse the copies of large queues
+//	Full          it is Reachable, but its memory or disk is full  it takes no copies
 //	Stopping      it has said that its process is about to end     a pause does not keep its copies out
 //
 //	Failure, from mild to final
@@ -43,7 +44,7 @@ import (
 type View struct {
 	Known, Replaced                        nodeset.Set
 	Connected, Ready, Congested, Restarted nodeset.Set
-	Reachable, Full, Stopping              nodeset.Set
+	Reachable, Short, Full, Stopping       nodeset.Set
 	Distant, Gone, Ended, Lost             nodeset.Set
 	Gathered                               nodeset.Set
 
@@ -93,6 +94,15 @@ func (v *View) Silent() nodeset.Set { return v.Known.Minus(v.Answering()) }
 
 // Available returns the peers that stay in the cluster, and whose link answers and has room.
 func (v *View) Available() nodeset.Set { return v.Ready.And(v.Reachable) }
+
+// DefaultSync returns what is left of a default SYNC if some nodes have no room for a copy. One of them counts like a dead node. If there
+// are more, the cluster is filling up, and refuses jobs rather than confirming them with fewer copies.
+func (v *View) DefaultSync(sync int, withoutRoom nodeset.Set) int {
+	if withoutRoom.Empty() {
+		return sync
+	}
+	return min(sync, v.Members().Len())
+}
 
 // RoleFor returns the role of this node as far as one queue is concerned.
 func (v *View) RoleFor(queue string) Role {

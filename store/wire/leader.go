@@ -18,7 +18,7 @@ type Fitness uint8
 // The values are part of the protocol.
 const (
 	Fit     Fitness = iota
-	Full            // it is short of memory
+	Full            // it is short of memory or disk space, or was a moment ago
 	Leaving         // it leaves the cluster
 	Ending          // its process is about to end
 	Sick            // it cannot work
@@ -34,6 +34,7 @@ type Lead struct {
 	Fitness   Fitness
 	Searching bool // it has not found its peers yet
 	Slow      bool // it has stalled again and again, so another node should lead
+	DiskFull  bool // so it takes no copies
 	Contacts  Contacts
 	Voters    string // the nodes whose majority it needs, as package quorum writes them; "": none
 
@@ -48,7 +49,7 @@ type Lead struct {
 
 const (
 	leadSearching = 1 << iota
-	_             // retired
+	leadDiskFull
 	leadServes
 	leadAsks
 	leadSlow
@@ -63,7 +64,7 @@ func (m *Lead) Append(dst []byte) []byte {
 	dst = le.AppendUint64(le.AppendUint64(append(dst, m.Leader[:]...), uint64(m.Term)), uint64(m.Started))
 	flags := bit(m.Searching, leadSearching) | bit(m.Serves, leadServes) | bit(m.Asks, leadAsks) | bit(m.Slow, leadSlow)
 	flags |= bit(m.Contacts != "" || m.Voters != "" || m.Deferred != "", leadReports)
-	flags |= bit(m.KnowsStages, leadKnowsStages) | bit(m.HasBacklog, leadHasBacklog)
+	flags |= bit(m.KnowsStages, leadKnowsStages) | bit(m.HasBacklog, leadHasBacklog) | bit(m.DiskFull, leadDiskFull)
 	dst = append(le.AppendUint16(dst, m.Followers), byte(m.Fitness), flags)
 	if flags&leadReports == 0 {
 		return dst
@@ -89,6 +90,7 @@ func DecodeLead(src []byte) (m Lead, err error) {
 	m.Serves = flags&leadServes != 0
 	m.Asks = flags&leadAsks != 0
 	m.Slow = flags&leadSlow != 0
+	m.DiskFull = flags&leadDiskFull != 0
 	m.KnowsStages = flags&leadKnowsStages != 0
 	m.HasBacklog = flags&leadHasBacklog != 0
 	if flags&leadReports != 0 {

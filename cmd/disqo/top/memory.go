@@ -16,7 +16,7 @@ const (
 var causeTexts = map[string]string{
 	"memory":       "the memory of this node is full",
 	"large-queues": "memory is nearly full, so only small queues may grow",
-	"peers":        "too few other nodes have memory for the copies",
+	"peers":        "too few other nodes have room for the copies",
 	"leader":       "the leader's memory is full (lists, sets, tubes, ORDERED)",
 	"disk":         "the disk of the append-only file is full",
 }

@@ -10,7 +10,7 @@ const listedShare = 0.01 // of a node's memory; a smaller queue has not filled i
 const causes = {
   memory: ['memory full', 'This node refuses new jobs: its memory is full.'],
   'large-queues': ['refuses large queues', 'This node refuses new jobs for the largest queues: its memory is nearly full. Small queues still accept jobs.'],
-  peers: ['other nodes full', 'This node refuses new jobs: too few other nodes have memory for the copies.'],
+  peers: ['other nodes full', 'This node refuses new jobs: too few other nodes have room for the copies.'],
   leader: ['leader full', 'This node refuses new jobs for lists, sorted sets, tubes and ORDERED queues: the memory of the leader is full.'],
   disk: ['disk full', 'This node refuses new jobs: the disk of its append-only file is full.'],
 }

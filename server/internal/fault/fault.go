@@ -107,6 +107,8 @@ func Of(err error) error {
 	case errors.As(err, &full):
 		return Limit("MISCONF Errors writing to the AOF file: " + full.Error() +
 			". No job is added until there is space; acknowledging jobs goes on and makes some")
+	case errors.Is(err, admission.ErrPeersDisks):
+		return Limit("MISCONF " + admission.ErrPeersDisks.Error())
 	case errors.As(err, &short):
 		return Limit("NOREPL " + short.Error())
 	case errors.As(err, &rule) && rule.Full: // producers know this code for a queue that is full

@@ -7,6 +7,7 @@ import (
 	"github.com/disqo/disqo/server/node/peers"
 	"github.com/disqo/disqo/server/node/shards"
 	"github.com/disqo/disqo/store/model"
+	"github.com/disqo/disqo/store/nodeset"
 )
 
 // Class says what a change is for, and so how much space it may use.
@@ -150,6 +151,33 @@ func (g *Gate) PeersWithoutReserve() int { return g.peersAbove(reservePercent) }
 // PeersForLargeQueues returns how many reachable peers have memory for a queue of any size.
 func (g *Gate) PeersForLargeQueues() int {
 	return g.peers.View().Reachable.Len() - g.peersAbove(fairPercent)
+}
+
+// IsShort reports whether the disk of this node is full, or its memory is too scarce for large queues. It takes no lock of a shard.
+func (g *Gate) IsShort() bool {
+	if g.shards.DiskIsFull() {
+		return true
+	}
+	if g.Ample(0) {
+		return false
+	}
+	used, limit := g.shards.Memory()
+	return used > percent(limit, fairPercent)
+}
+
+// roomyPercent is the part of maxmemory up to which a peer takes work off a node that is short. It is well below fairPercent, so that
+// nodes which fill up together pass nothing on.
+const roomyPercent = 55
+
+// PeersWithRoom returns the reachable peers that would be far from full with queues of so many bytes, of which they may have copies already.
+func (g *Gate) PeersWithRoom(bytes int64) (roomy nodeset.Set) {
+	view := g.peers.View()
+	for peer := range view.Reachable.Minus(view.Full).Each {
+		if link := g.peers.Link(peer); link.MemoryMax == 0 || max(bytes, link.MemoryUsed) <= percent(link.MemoryMax, roomyPercent) {
+			roomy = roomy.With(peer)
+		}
+	}
+	return roomy
 }
 
 func (g *Gate) peersAbove(part int64) (n int) {

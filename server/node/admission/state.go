@@ -17,7 +17,7 @@ const (
 	LargeQueues       // only the queues that exceed their share are refused
 	Memory            // this node is short of memory
 	Disk              // the disk of this node is full
-	Peers             // too few other nodes have memory for copies
+	Peers             // too few other nodes have room for copies
 	Leader            // the leader is short of memory, so its queues are refused; it also counts these refusals itself, as Memory
 	causes
 )
@@ -41,15 +41,14 @@ func (g *Gate) State() State {
 	used, limit := g.shards.Memory()
 	st := State{Used: used, Limit: g.LimitFor(limit)}
 	view := g.peers.View()
-	journal := g.shards.Journal()
 	switch {
-	case journal != nil && journal.Log.Full() != nil:
+	case g.shards.DiskIsFull():
 		st.Cause = Disk
 	case peers.MemoryLevel(used, limit) > 0:
 		st.Cause = Memory
 	case !view.Full.Empty() && 1+view.Reachable.Minus(view.Full).Len() < g.sync():
 		st.Cause = Peers
-	case view.Full.Has(view.Leader):
+	case g.leaderLacksMemory():
 		st.Cause = Leader
 	case usage{g.shares.largest.Load(), used, limit}.exceedsShare(1):
 		st.Cause = LargeQueues
@@ -65,11 +64,18 @@ func (g *Gate) LimitFor(maxMemory int64) int64 {
 // Refusals returns how many changes were refused for a cause.
 func (g *Gate) Refusals(c Cause) uint64 { return g.refusals[c].Load() }
 
-// Refuse counts a refusal and returns its error. That is a *Refusal, or plain if queue is nil. Either may be *Advised.
+// ErrPeersDisks says that only full disks keep the peers from holding the copies of a job. Its text is for clients.
+var ErrPeersDisks = errors.New("the disks of the nodes that would hold the copies are full; free some space there, or consume jobs")
+
+// Refuse counts a refusal and returns its error. That is a *Refusal, or plain if queue is nil. Either may be *Advised. It may also wrap
+// ErrPeersDisks.
 func (g *Gate) Refuse(cause Cause, queue []byte, plain error) error {
 	g.refusals[cause].Add(1)
 	if queue == nil {
 		return g.advise(cause, plain)
+	}
+	if cause == Peers && g.peersAbove(fairPercent) == 0 {
+		return fmt.Errorf("%w: %w", ErrPeersDisks, plain)
 	}
 	return g.advise(cause, &Refusal{cause: cause, queue: string(queue), usage: g.usageOf(queue), occupant: g.largestOccupant(), plain: plain})
 }
@@ -100,9 +106,18 @@ func (g *Gate) RefuseForCopies(queue []byte, plain error) error {
 
 // CountLeader counts a forwarded command that got an OOM error, if the leader is full.
 func (g *Gate) CountLeader() {
-	if view := g.peers.View(); view.Full.Has(view.Leader) {
+	if g.leaderLacksMemory() {
 		g.refusals[Leader].Add(1)
 	}
+}
+
+func (g *Gate) leaderLacksMemory() bool {
+	view := g.peers.View()
+	if !view.Full.Has(view.Leader) {
+		return false
+	}
+	link := g.peers.Link(view.Leader)
+	return peers.MemoryLevel(link.MemoryUsed, link.MemoryMax) > 0
 }
 
 // Refusal is an error that names its cause and its queue. Its text is for clients, so it names no other queue.

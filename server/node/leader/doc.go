@@ -5,6 +5,7 @@
 //	election.go   from the facts to the role of this node
 //	members.go    exchange the status with the peers (LEAD)
 //	majority.go   lead under the majority rule
+//	room.go       a node that is short of memory or disk space leaves its work to others
 //	commands.go   run a command at the leader
 //	rounds.go     the leader asks its followers (GATHER)
 //	gather.go     it gathers the elements of all lists

@@ -52,7 +52,7 @@ func (l *Leader) fitness(now unit.Millis, v *model.View) wire.Fitness {
 		return wire.Ending
 	case l.peers.Self.Leaving():
 		return wire.Leaving
-	case l.shards.MemoryLevel() > 0:
+	case l.shortage.isRecent(now):
 		return wire.Full
 	}
 	return wire.Fit
@@ -62,6 +62,7 @@ func (l *Leader) fitness(now unit.Millis, v *model.View) wire.Fitness {
 // again. The caller holds Leader.mu.
 func (l *Leader) elect(now unit.Millis, old *model.View, d *peers.Draft) (changed bool) {
 	v := d.View
+	l.shortage.note(now, l.gate.IsShort())
 	facts := l.electionFacts(now, v)
 	l.election.Update(&facts)
 	own := l.election.Status()
@@ -75,6 +76,7 @@ func (l *Leader) elect(now unit.Millis, old *model.View, d *peers.Draft) (change
 	}
 	l.followed = cmp.Or(own.Leader, l.followed)
 	l.takeRole(&facts, d)
+	l.reviewStandIn(v)
 	v.Starting = l.isStarting(&facts, v.Role)
 	hastened := l.reviewRulesWait(now, v)
 	v.TookOverAt = old.TookOverAt
@@ -111,11 +113,12 @@ func (l *Leader) electionFacts(now unit.Millis, v *model.View) election.Facts {
 		}
 	}
 	leads := func(m *member) bool { return m.isInTouch() && m.status.Leader == m.ID }
+	roomier := l.roomierPeers()
 	for _, m := range l.members {
 		// A link may only be slow. So the node stays with its leader unless it meets another one.
 		staysLeader := m.ID == l.term.leader && m.status != nil && !slices.ContainsFunc(l.members, leads)
 		if m.isInTouch() || staysLeader {
-			f.Peers = append(f.Peers, l.candidate(m, f.Slow))
+			f.Peers = append(f.Peers, l.candidate(m, f.Slow, roomier.Has(m.Number)))
 		}
 	}
 	if m := l.byID[l.followed]; m != nil {

@@ -6,6 +6,7 @@ import (
 
 	"github.com/disqo/disqo/cluster/election"
 	"github.com/disqo/disqo/replication/forward"
+	"github.com/disqo/disqo/server/node/admission"
 	"github.com/disqo/disqo/server/node/clock"
 	"github.com/disqo/disqo/server/node/peers"
 	"github.com/disqo/disqo/server/node/round"
@@ -40,6 +41,7 @@ type Options struct {
 	Peers       *peers.Peers
 	Rounds      *round.Table
 	Shards      *shards.Shards
+	Gate        admission.Gate
 	Rules       *rulebook.Rules
 	Recovery    Recovery
 	OnChange    func()                              // see node.Options.OnLeader
@@ -55,6 +57,7 @@ type Leader struct {
 	peers    *peers.Peers
 	rounds   *round.Table
 	shards   *shards.Shards
+	gate     admission.Gate
 	rules    *rulebook.Rules
 	recovery Recovery
 	streams  *forward.Mux
@@ -76,6 +79,7 @@ type Leader struct {
 	resigns   atomic.Bool
 	unsettled atomic.Bool // the node has led, and no later leader has its elements yet
 	fetched   atomic.Bool // a GETJOB was forwarded
+	standsIn  atomic.Bool
 
 	mu         sync.Mutex
 	members    []*member // in the order of their numbers
@@ -83,6 +87,7 @@ type Leader struct {
 	candidates []election.Node // the memory of election.Facts.Peers
 	election   *election.Election
 	stalls     election.Stalls
+	shortage   shortage
 	followed   nodeset.ID  // the last leader of this node, until it is known to lead no more
 	boundUntil unit.Millis // until then, a leader that was removed may still count on this node's backing; ms
 	term       term
@@ -102,7 +107,7 @@ type Leader struct {
 func New(n Node, o Options) *Leader {
 	now := o.Clock.Now()
 	l := &Leader{
-		node: n, clock: o.Clock, alarm: o.Alarm, peers: o.Peers, shards: o.Shards, rules: o.Rules, recovery: o.Recovery,
+		node: n, clock: o.Clock, alarm: o.Alarm, peers: o.Peers, shards: o.Shards, gate: o.Gate, rules: o.Rules, recovery: o.Recovery,
 		rounds: o.Rounds, onChange: o.OnChange, election: election.New(now, o.Peers.Bus.Joins),
 		stageJobs: defaultStageJobs,
 	}
@@ -141,6 +146,7 @@ func (l *Leader) Refresh() {
 func (l *Leader) Upkeep() {
 	l.streams.Resume()
 	l.hasBacklog.Store(wire.SizeInJobs(l.shards.Jobs(), l.shards.Used()) > l.stageJobs)
+	l.measureQueues(l.clock.Now())
 	l.renewMarks()
 	l.Work()
 }

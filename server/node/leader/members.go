@@ -182,13 +182,14 @@ func (l *Leader) reviewPeer(m *member) {
 }
 
 // candidate describes a peer that has a status for the election.
-func (l *Leader) candidate(m *member, slow bool) election.Node {
-	c := election.Node{ID: m.ID, Number: m.Number, Zone: m.Zone, Status: *m.status}
+func (l *Leader) candidate(m *member, slow, roomier bool) election.Node {
+	c := election.Node{ID: m.ID, Number: m.Number, Zone: m.Zone, Status: *m.status, Roomier: roomier}
 	leader := l.byID[c.Status.Leader]
 	if resigned := leader != nil && leader.isInTouch() && leader.status.Leader != leader.ID; resigned && !m.isLinkedTo(leader.ID) {
 		c.Status.Leader = nodeset.ID{} // it cannot hear of that
 	}
-	c.ReachesAll = slow && !slices.ContainsFunc(l.members, func(o *member) bool { return o.Contact == wire.ContactLinked && !m.isLinkedTo(o.ID) })
+	mayTakeOver := slow || roomier
+	c.ReachesAll = mayTakeOver && !slices.ContainsFunc(l.members, func(o *member) bool { return o.Contact == wire.ContactLinked && !m.isLinkedTo(o.ID) })
 	return c
 }
 
@@ -198,6 +199,7 @@ func (l *Leader) sendStatus(now unit.Millis, d *peers.Draft) {
 	own.Contacts = d.Contacts
 	own.Voters = d.VotersText
 	own.KnowsStages = true
+	own.DiskFull = l.shards.DiskIsFull()
 	own.HasBacklog = l.hasBacklog.Load()
 	for _, m := range l.members {
 		status := own

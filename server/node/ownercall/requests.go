@@ -190,7 +190,7 @@ func spaceForTexts(c *wire.Command, jobs int) shards.Reservation {
 }
 
 // isUnfit reports whether another holder should rather take a job over.
-func (cs *Calls) isUnfit() bool { return cs.peers.Self.Leaving() || cs.shards.MemoryLevel() > 0 }
+func (cs *Calls) isUnfit() bool { return cs.peers.Self.Leaving() || cs.shards.IsFull() }
 
 // ReceiveCommand handles a request of another node, or the answer to one of this node.
 //

@@ -146,7 +146,9 @@ func (d *Draft) addLink(now unit.Millis, m *member) {
 	addIf(&v.Congested, pongs && !answers && !m.Failed)
 	addIf(&v.Ready, answers && lives)
 	addIf(&v.Reachable, reachable)
-	addIf(&v.Full, reachable && MemoryLevel(link.MemoryUsed, link.MemoryMax) > 0)
+	full := MemoryLevel(link.MemoryUsed, link.MemoryMax) > 0 || m.status != nil && m.status.DiskFull
+	addIf(&v.Full, reachable && full)
+	addIf(&v.Short, reachable && m.status != nil && m.status.Fitness == wire.Full)
 }
 
 // Publish makes a draft the view. The shards use it from their next change on.

@@ -44,6 +44,12 @@ func (a *AOF) Stall(w *aof.StallWatch, elapsed time.Duration) (blocking, backgro
 	return w.Look(nil, elapsed)
 }
 
+// Starved is aof.Log.Starved for the present AOF, if there is one.
+func (a *AOF) Starved() bool {
+	j := a.current.Load()
+	return j != nil && j.Log.Starved()
+}
+
 // KeepsJobs reports whether the node will have its jobs again after a restart, because its AOF has all of them.
 func (a *AOF) KeepsJobs() bool {
 	j := a.current.Load()

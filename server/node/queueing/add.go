@@ -98,8 +98,13 @@ func (qs *Queues) fillCopies(spec *model.Spec) {
 // ReachableSync returns the default of Sync, or the number of nodes that can confirm a job now if that is less. Under the majority
 // rule, it is at least a majority.
 func (qs *Queues) ReachableSync() uint16 {
-	return uint16(max(min(int(qs.defaultSync.Load()), 1+qs.peers.View().Available().Len()), qs.peers.Voters()/2+1))
+	v := qs.peers.View()
+	sync := v.DefaultSync(min(int(qs.defaultSync.Load()), 1+v.Available().Len()), v.Full)
+	return uint16(max(sync, qs.quorum()))
 }
+
+// quorum returns the fewest copies with which the majority rule confirms a job. Without that rule it is 1.
+func (qs *Queues) quorum() int { return qs.peers.Voters()/2 + 1 }
 
 // GiveUp ends the wait for copies of a new job, because its producer does not wait any longer. The job is then treated
 // as acknowledged. confirmed is the number of nodes that held it. silent names the nodes that were asked and did not

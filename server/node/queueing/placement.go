@@ -8,6 +8,7 @@ import (
 	"github.com/disqo/disqo/server/node/shards"
 	"github.com/disqo/disqo/store"
 	"github.com/disqo/disqo/store/model"
+	"github.com/disqo/disqo/store/nodeset"
 )
 
 // ErrNoMemoryForOrder is an error of Add. Its text is for clients.
@@ -24,12 +25,14 @@ func (qs *Queues) place(spec *model.Spec, async bool, growth int64) error {
 	copies := qs.complete(spec, async)
 	if !qs.gate.Ample(max(0, growth)) {
 		if cause := qs.gate.Check(spec.Queue, growth, admission.New); cause != admission.None {
-			err := qs.checkPassingOn(spec, copies, cause)
+			sync, passedOn := qs.copiesWithoutSelf(spec, copies)
+			err := qs.checkPassingOn(spec, passedOn, cause)
 			peersMayRefuse := err != nil || qs.peersLimitFollowUp(spec)
 			switch {
 			case peersMayRefuse && qs.fitsReserve(spec, growth):
-			case err == nil, cause == admission.Memory && qs.fitsPeersReserve(spec, copies):
+			case err == nil, cause == admission.Memory && qs.fitsPeersReserve(spec, passedOn):
 				spec.External = true
+				spec.Sync = sync
 				return nil
 			case err == ErrNoMemoryForOrder: // the usual text would blame the node that the client uses
 				return qs.gate.Refuse(cause, nil, err)
@@ -41,6 +44,17 @@ func (qs *Queues) place(spec *model.Spec, async bool, growth int64) error {
 	// Later jobs of an ORDERED queue must wait for this one, so this node must hold it.
 	spec.External = qs.peers.Self.Leaving() && !qs.rules.Book().For(spec.Queue).Ordered()
 	return qs.checkPeers(spec, copies)
+}
+
+// copiesWithoutSelf returns Sync and the result of complete for a job that this node has no memory for.
+func (qs *Queues) copiesWithoutSelf(spec *model.Spec, copies int) (sync uint16, passedOn int) {
+	if !spec.DefaultSync {
+		return spec.Sync, copies
+	}
+	left := func(n int) int {
+		return min(n, max(qs.peers.View().DefaultSync(n, nodeset.Of(nodeset.Self)), qs.quorum()))
+	}
+	return uint16(left(int(spec.Sync))), left(copies)
 }
 
 // peersLimitFollowUp reports whether too few peers would take a follow-up whatever the size of its queue.
@@ -84,10 +98,8 @@ func (qs *Queues) checkPassingOn(spec *model.Spec, copies int, cause admission.C
 	if qs.shards.MemoryLevel() >= 2 && !spec.Scheduled {
 		return shards.ErrMemory
 	}
-	if cause == admission.LargeQueues {
-		if qs.gate.PeersForLargeQueues() < int(spec.Repl) || qs.returnsToLeader(spec.Queue) {
-			return shards.ErrMemory
-		}
+	if cause == admission.LargeQueues && !qs.peersTakeLargeQueue(spec, copies) {
+		return shards.ErrMemory
 	}
 	situation := qs.situation(copies)
 	situation.LowMemory = true
@@ -96,6 +108,16 @@ func (qs *Queues) checkPassingOn(spec *model.Spec, copies int, cause admission.C
 		return ErrNoMemoryForOrder
 	}
 	return err
+}
+
+// peersTakeLargeQueue reports whether a queue that is too large for this node can grow at others. Either it spreads over further nodes,
+// or enough peers have room for all of it.
+func (qs *Queues) peersTakeLargeQueue(spec *model.Spec, copies int) bool {
+	roomy := qs.gate.PeersWithRoom(qs.shards.QueueMemory(spec.Queue).Jobs)
+	if qs.returnsToLeader(spec.Queue) {
+		return roomy.Len() >= copies && roomy.Has(qs.peers.View().Leader)
+	}
+	return roomy.Len() >= copies || qs.gate.PeersForLargeQueues() >= int(spec.Repl)
 }
 
 // returnsToLeader reports whether the leader holds all jobs of a queue, so that more nodes give it no more room.

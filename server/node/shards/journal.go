@@ -37,6 +37,12 @@ type Renewal interface {
 // Journal returns the present AOF, or nil.
 func (ss *Shards) Journal() *Journal { return ss.journal.Load() }
 
+// DiskIsFull reports whether the AOF has no space for new jobs.
+func (ss *Shards) DiskIsFull() bool {
+	j := ss.journal.Load()
+	return j != nil && j.Log.MayBeFull() && j.Log.Full() != nil
+}
+
 // SetJournal sets the AOF for the changes that begin from now on. It may be nil.
 func (ss *Shards) SetJournal(j *Journal) { ss.journal.Store(j) }
 
@@ -113,10 +119,10 @@ const ChangeSize = 2*(model.StateSize+aof.RecordOverhead) + record.TokenSize + r
 // FramedSize returns how many bytes records take in the AOF.
 func FramedSize(j *model.Journal) int { return len(j.Buf) + len(j.Ends)*aof.RecordOverhead }
 
-// ForBody returns the reservation for a change that gives a job another body. Like a new job, that cannot use the space that a full AOF
-// keeps for acknowledgements.
+// ForBody returns the reservation for a change that gives a job another body. That continues accepted work, but cannot use the space that a
+// full AOF keeps for acknowledgements.
 func ForBody(bytes int) Reservation {
-	return Reservation{Bytes: model.RevisedSize(bytes) + 3*aof.RecordOverhead + ChangeSize, Class: aof.Ordinary}
+	return Reservation{Bytes: model.RevisedSize(bytes) + 3*aof.RecordOverhead + ChangeSize, Class: aof.FollowUp}
 }
 
 // ForFailure returns the reservation for the note of a job's last failure.

@@ -74,6 +74,9 @@ func (ss *Shards) MemoryLevel() int {
 	return peers.MemoryLevel(ss.Memory())
 }
 
+// IsFull reports whether the peers count this node as model.View.Full.
+func (ss *Shards) IsFull() bool { return ss.MemoryLevel() > 0 || ss.DiskIsFull() }
+
 // Pressure returns what the shards must know about the memory.
 func (ss *Shards) Pressure() model.Pressure {
 	switch {

@@ -16,7 +16,7 @@ type Route uint8
 const (
 	Local         Route = iota // at the client's node
 	AsksNodes                  // at the client's node, which is a follower: it queries queues that seem to be no lists
-	PrefersLeader              // at the leader, or here if there is none: it is about the jobs of a list, or of a queue with limits
+	PrefersLeader              // at the leader, or here if there is none: it is about the jobs of a list or of a queue with limits, or this node is full
 	NeedsLeader                // at the leader; it waits for one
 	AwaitsRules                // not decided: the node has just started, and may not have the settings of queues yet
 )
@@ -34,6 +34,7 @@ type Leader interface {
 	Leads() bool
 	HasLists() bool
 	HasFetched() bool
+	StandsIn() bool
 	IsList(queue []byte) bool
 	InList(id *jobid.ID) (known, listed bool)
 	IsOrdered(queue []byte) bool
@@ -61,17 +62,21 @@ func Of(v *View, cmd *Traits, args [][]byte) Route {
 		return AsksNodes
 	case cmd.Lists != NoLists:
 		return NeedsLeader
-	case cmd.StaysHere, !v.Leader.HasLists() && !v.Leader.HasFetched(), cmd.AtOwner, cmd.isClusterForm(args):
+	case cmd.StaysHere, !usesLeader(v.Leader), cmd.AtOwner, cmd.isClusterForm(args):
 		return Local
 	case cmd.IsAddJob && v.Leader.IsOrdered(args[1]):
 		return NeedsLeader
-	case cmd.Flags&catalog.NamesQueue != 0 && v.Leader.IsList(args[1]),
+	case (cmd.IsAddJob || cmd.IsGetJob) && v.Leader.StandsIn(),
+		cmd.Flags&catalog.NamesQueue != 0 && v.Leader.IsList(args[1]),
 		cmd.Flags&catalog.NamesJobs != 0 && namesJobsOfLists(v, args),
 		cmd.IsGetJob && v.Client.GetsFromLeader(args):
 		return PrefersLeader
 	}
 	return Local
 }
+
+// usesLeader reports whether any command about jobs may belong to the leader.
+func usesLeader(l Leader) bool { return l.HasLists() || l.HasFetched() || l.StandsIn() }
 
 // readsOtherQueues reports whether a follower can try to answer a read of lists without the leader. WATCH needs one place for all
 // versions. Behind forwarded commands, the leader answers sooner.

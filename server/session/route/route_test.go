@@ -18,6 +18,7 @@ type follower struct {
 	forwarding bool
 }
 
+func (follower) StandsIn() bool                        { return false }
 func (follower) IsOrdered([]byte) bool                 { return false }
 func (follower) Leads() bool                           { return false }
 func (follower) AsFollower() bool                      { return true }

@@ -29,7 +29,8 @@ func (s *Shard) reachableSync(sync uint16) uint16 {
 	if v.IsStopping() || v.Minority {
 		return sync
 	}
-	return min(sync, uint16(max(1+v.Responsive().And(v.Reachable).Len(), s.quorum())))
+	able := v.DefaultSync(1+v.Responsive().And(v.Reachable).Len(), v.Full.Or(v.Short.And(s.refusers)))
+	return min(sync, uint16(max(able, s.quorum())))
 }
 
 // lowerSync adapts a default SYNC to the nodes that respond, and reports whether it has changed. The caller must then check the copies.
