@@ -210,10 +210,10 @@ func TestFullLeaderResignsOnlyForANodeWithRoom(t *testing.T) {
 	t.Parallel()
 	g := newGroup(3)
 	g.nodes[0].fitness = wire.Full
+	g.nodes[1].fitness = wire.Full
 	g.run(100)
 	require.Equal(t, []int{0, 0, 0}, g.leaders(), "the others are nearly as full")
 	g.nodes[1].roomy = true
-	g.nodes[1].fitness = wire.Full
 	g.run(100)
 	require.Equal(t, []int{0, 0, 0}, g.leaders(), "that node was full a moment ago")
 	g.nodes[2].roomy = true
