@@ -11,7 +11,8 @@ import (
 )
 
 // A rolling update stops the next node as soon as this one is ready. So after its start, a node is not ready until it has links to
-// all living peers, and these have sent it what it has missed. It waits only while a peer is ready to serve the clients instead.
+// all living peers, and these have sent it what it has missed. It waits only while a peer is ready to serve the clients instead, or has
+// later bodies of its jobs.
 
 const (
 	// joinTimeout is how long a node with the directive join is not ready if it finds no other node. After that it may be
@@ -74,8 +75,10 @@ func (s *Server) catchUp() {
 	for last, progressAt := -1, began; ; {
 		askedAt := time.Now()
 		work, othersServe := s.askOwed(askedAt.Sub(began))
+		outdated := s.Node.Recovery.Outdated()
+		work += outdated
 		done := work == 0 && last == 0 // twice, because messages on their way may bring new work
-		if done || !othersServe {
+		if done || !othersServe && outdated == 0 {
 			return
 		}
 		if work < last {

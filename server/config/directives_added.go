@@ -94,7 +94,7 @@ var addedDirectives = []directive{
 	{"replace-lost-after", readable | settable, number(func(c *Config) *int { return &c.ReplaceLostAfter }, 60, 0, 86400, "seconds"),
 		"when a node has been down for this long, the others make new copies of its jobs; 0 turns this off"},
 	{"replace-rate", readable | settable, size(func(c *Config) *int64 { return &c.ReplaceRate }, 20*mb, 64*kb, 1024*gb),
-		"bytes per second that this node sends to replace lost copies"},
+		"bytes per second that this node sends to replace lost and outdated copies"},
 	{"cluster-secret", settable | secret, text(func(c *Config) *string { return &c.ClusterSecret }, "", "at most 512 bytes", secretBytesMax),
 		"secret that all nodes of the cluster share; it encrypts and authenticates their messages"},
 	{"cluster-secret-also", settable | secret, text(func(c *Config) *string { return &c.ClusterSecretAlso }, "", "at most 512 bytes", secretBytesMax),

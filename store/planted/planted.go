@@ -92,6 +92,7 @@ const (
 	PurgedCopies           // QPURGE STATE takes the copy of another node's job for an active job
 	OwnClock               // a node ignores the clocks of its peers
 	StaleBody              // a holder keeps its body when NACK has replaced it
+	OutdatedCounts         // the stop check counts a copy that has an earlier body
 	StaleHistory           // a holder keeps the history with which its copy began
 	OrphanedLease          // a lease stays when its connection has ended
 	UncountedBackoff       // a job that backs off counts as leased at its new owner
@@ -133,7 +134,7 @@ var names = [numBugs]string{
 	"early pop ack", "no yield", "usurper", "dropped move", "kept misplaced",
 	"unseen lease", "leaked slot", "sleepy limiter", "fast rate", "greedy group", "overtaking", "resend",
 	"uncounted try", "purge on arrival", "purged copies",
-	"own clock", "stale body", "stale history", "orphaned lease", "uncounted back-off", "deleting NACK",
+	"own clock", "stale body", "outdated counts", "stale history", "orphaned lease", "uncounted back-off", "deleting NACK",
 	"blind check", "hasty leaver", "endless wait", "hasty tally", "unnamed silence", "unsent erasure", "forgotten only copy",
 	"retried predecessor", "early displacement", "early sharer", "wanted copies", "trusted silence", "unheard report",
 	"outlived command", "ignored rival", "low numbers", "no stock", "dropped save", "unsynced single copy",

@@ -17,10 +17,14 @@ type Revised struct {
 type HasRevision struct {
 	ID       jobid.ID
 	Revision uint64
-	Asks     bool // the answer is Revised if the receiver has a later one, and otherwise HasRevision
+	Asks     bool // the answer is HasRevision; if the receiver has a later one, Revised follows in its turn
+	NoRoom   bool // with Asks: the sender lacks this revision, and has no room for the body
 }
 
-const revisionAsks = 1 << 0
+const (
+	revisionAsks   = 1 << 0
+	revisionNoRoom = 1 << 1
+)
 
 // revisionAt is where the other id of a packet has the revision, in REVISION and after attributes.
 const revisionAt = len(jobid.ID{}) - 8
@@ -37,14 +41,14 @@ func (m *Revised) pack() packet {
 }
 
 func (m *HasRevision) pack() packet {
-	p := packet{kind: KindRevision, id: m.ID, flags: bit(m.Asks, revisionAsks)}
+	p := packet{kind: KindRevision, id: m.ID, flags: bit(m.Asks, revisionAsks) | bit(m.NoRoom, revisionNoRoom)}
 	p.setRevision(m.Revision)
 	return p
 }
 
 func (p *packet) revised() Message {
 	if p.job == nil {
-		return &HasRevision{ID: p.id, Revision: p.revision(), Asks: p.has(revisionAsks)}
+		return &HasRevision{ID: p.id, Revision: p.revision(), Asks: p.has(revisionAsks), NoRoom: p.has(revisionNoRoom)}
 	}
 	return &Revised{ID: p.id, Revision: p.revision(), Job: *p.job, Told: p.holders}
 }

@@ -69,6 +69,7 @@ func examples() []Message {
 		&Claim{ID: id, Round: 36, Queue: queue, Key: "key", TakenBy: other}, &Claimed{ID: id, Round: 36, TakenBy: other, Kept: true, Quiet: true},
 		&Claimed{ID: id, Ended: third, Freed: true}, &Claimed{ID: id, Busy: true},
 		&Revised{ID: id, Revision: 1 << 60, Job: job, Told: holders}, &HasRevision{ID: id, Revision: 1 << 60, Asks: true},
+		&HasRevision{ID: id, Revision: 1 << 60, Asks: true, NoRoom: true},
 		&WillQueue{ID: id, Attributes: &Attributes{WithoutReason: true, Revision: 1 << 60}},
 		&ReplJob{Copy{ID: id, Job: element, Holders: holders}}, &Moved{ID: id, OldID: other, Job: element, Holders: holders},
 		&Purge{Queue: queue, Classes: 31, Until: 32, Fresh: true},

@@ -4,7 +4,7 @@
 //	recovery.go   the order of the steps; read it first
 //	takeover.go   take over the jobs of peers that are gone, and locate those whose owner is unknown
 //	copies.go     go on after a link was replaced, or a node was removed
-//	repair.go     replace the copies of lost peers
+//	repair.go     replace the copies of lost peers, and renew outdated ones
 //	shortfall.go  count what is missing, for INFO and CLUSTER CANSTOP
 //	catchup.go    send the replicated table over a new link
 //	keys.go       send kept keys and finished jobs to the nodes that lack them

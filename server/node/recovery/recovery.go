@@ -16,13 +16,14 @@ type Recovery struct {
 	shards *shards.Shards
 	stats  *stats.Cluster
 
-	emptyAt    atomic.Int64 // when the node started without jobs, ms; 0: it had some
-	reviewAt   atomic.Int64 // when ReviewLoaded is due, ms; 0: never
-	repairRate atomic.Int64 // see SetRepair
-	repairLeft int64        // bytes that the last repairCopies did not use, or less than 0 if it used too many
-	catchUp    catchUp
-	takeover   takeover
-	loaded     loadedJobs
+	emptyAt     atomic.Int64 // when the node started without jobs, ms; 0: it had some
+	reviewAt    atomic.Int64 // when ReviewLoaded is due, ms; 0: never
+	repairRate  atomic.Int64 // see SetRepair
+	repairLeft  int64        // bytes that the last repairCopies did not use, or less than 0 if it used too many
+	renewsFirst bool         // in the last repairCopies
+	catchUp     catchUp
+	takeover    takeover
+	loaded      loadedJobs
 
 	beginningCheck atomic.Bool                 // checkCopies is running
 	checks         atomic.Uint64               // how often it has run

@@ -11,8 +11,8 @@ import (
 	"github.com/disqo/disqo/store/unit"
 )
 
-// If a peer is lost, the nodes that hold copies of its jobs make new ones on other nodes. Package store decides which;
-// this file says when, and how fast.
+// If a peer is lost, the nodes that hold copies of its jobs make new ones on other nodes. If it returns, they renew its outdated copies.
+// Package store decides which; this file says when, and how fast.
 
 const (
 	repairBatch   = 256         // positions that are visited before the shard's lock is released for a moment
@@ -38,13 +38,25 @@ func (rc *Recovery) checkCopies() {
 	rc.shards.OnEach(func(s *store.Shard, now unit.Millis, _ *model.Effects) { s.Repair.Check(now, back, returned) })
 }
 
-// repairCopies goes on with the check. Jobs with the fewest copies come first. A large job may need more bytes than one
-// upkeep has: then the next ones wait.
+// repairCopies spends the bytes of one upkeep. The check and the renewals take turns at going first, so neither starves the other. A large
+// job may need more bytes than one upkeep has: then the next ones wait.
 func (rc *Recovery) repairCopies() {
 	share := max(1, rc.repairRate.Load()*clock.UpkeepEvery.Milliseconds()/1000)
-	left := min(share, rc.repairLeft+share)
-	defer func() { rc.repairLeft = left }()
-	for batches := 0; batches < checkPerTurn && left > 0; batches++ {
+	rc.repairLeft = min(share, rc.repairLeft+share)
+	if rc.repairLeft <= 0 {
+		return
+	}
+	rc.renewsFirst = !rc.renewsFirst
+	if rc.renewsFirst {
+		rc.renewCopies()
+	}
+	rc.replaceCopies()
+	rc.renewCopies()
+}
+
+// replaceCopies goes on with the check. Jobs with the fewest copies come first.
+func (rc *Recovery) replaceCopies() {
+	for batches := 0; batches < checkPerTurn && rc.repairLeft > 0; batches++ {
 		lowest := math.MaxInt
 		at := -1
 		for i := range rc.shards.All() {
@@ -59,13 +71,29 @@ func (rc *Recovery) repairCopies() {
 			return
 		}
 		err := rc.shards.Apply(rc.shards.All()[at], shards.ForJobs(repairBatch), &shards.AOFPos{}, func(s *store.Shard, now unit.Millis, fx *model.Effects) {
-			left -= s.Repair.Step(now, repairBatch, left, fx)
+			rc.repairLeft -= s.Repair.Step(now, repairBatch, rc.repairLeft, fx)
 			if _, goesOn := s.Repair.Level(now); !goesOn { // only now, because jobs may have ended before they got their copies
 				rc.catchUp.keys.topUp.Store(true)
 			}
 		})
 		if err != nil {
 			return // the AOF has no space: try again at the next upkeep
+		}
+	}
+}
+
+// renewCopies sends the bodies and results that holders have missed. That needs no space in the AOF.
+func (rc *Recovery) renewCopies() {
+	batches := 0
+	for _, sh := range rc.shards.All() {
+		more := false
+		sh.Read(func(s *store.Shard) { more = s.Repair.MustRenew() })
+		for ; more && rc.repairLeft > 0 && batches < checkPerTurn; batches++ {
+			rc.shards.ApplyUnlogged(sh, func(s *store.Shard, now unit.Millis, fx *model.Effects) {
+				var sent int64
+				sent, more = s.Repair.Renew(now, repairBatch, rc.repairLeft, fx)
+				rc.repairLeft -= sent
+			})
 		}
 	}
 }

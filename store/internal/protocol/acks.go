@@ -126,10 +126,14 @@ func (s *Shard) collect(now unit.Millis, h jobid.Handle, fx *model.Effects) {
 		}
 		return
 	}
-	if f := s.Table.Finished().Find(j.ID()); f != nil && len(f.End.Result) >= model.LargeBody {
-		pending = s.inTurn(h, pending)
+	switch result := s.keptResultSize(j.ID()); {
+	case result > 0 && c.Tries() > 0 && !s.Table.View().IsStopping(): // a node that returns may have missed very many
+		s.Repair.lineUp(h, pending.And(s.Table.View().Responsive()))
+	case result >= model.LargeBody:
+		s.sendAcked(now, h, s.inTurn(h, pending), fx)
+	default:
+		s.sendAcked(now, h, pending, fx)
 	}
-	s.sendAcked(now, h, pending, fx)
 	s.Queues.Reschedule(h, func() {
 		c.EndWait(table.WaitsAfterRelease)
 		c.Schedule(now + collectPause(c.Tries()) + s.Table.Jitter())

@@ -65,6 +65,11 @@ func (c *catchUp) add(nodes nodeset.Set) {
 	c.tails.next = c.tails.next.Or(nodes)
 }
 
+// owes reports whether something is still to be sent to a node.
+func (c *catchUp) owes(node nodeset.Node) bool {
+	return c.entries.owes(node) || c.lists.owes(node) || c.tails.owes(node) || c.locations.owes(node)
+}
+
 // pending reports whether something is still to be sent.
 func (c *catchUp) pending() bool {
 	return c.entries.begin() || c.lists.begin() || c.tails.begin() || c.locations.begin()
@@ -204,12 +209,10 @@ func (s *Shard) AskAgain(asked nodeset.Set, fx *model.Effects) {
 	s.catchUp.missed = nodeset.Set{}
 }
 
-// Owed measures the work that is left until a node has what it has missed: the replicated table, and copies of the jobs that were
-// created before a time (ms). The number falls as the work goes on.
+// Owed measures the work that is left until a node has what it has missed: the replicated table, changes of its copies, and copies of
+// the jobs that were created before a time (ms). The number falls as the work goes on.
 func (s *Shard) Owed(node nodeset.Node, before unit.Millis, cursor *model.Cursor) (work int) {
-	c := &s.catchUp
-	sending := c.entries.owes(node) || c.lists.owes(node) || c.tails.owes(node) || c.locations.owes(node)
-	if sending && cursor.AtStart() {
+	if s.catchUp.owes(node) && cursor.AtStart() {
 		work = 1 + s.unannounced(node)
 	}
 	if s.Table.View().Full.Has(node) {
@@ -218,6 +221,10 @@ func (s *Shard) Owed(node nodeset.Node, before unit.Millis, cursor *model.Cursor
 	}
 	for h := range s.Table.Walk(cursor) {
 		switch j := s.Table.Slot(h); {
+		case s.outdatedHolders(h).Has(node), s.missedNews(h).Has(node):
+			work++
+		case j.State() == jobstate.Acked && s.Repair.willAsk(node, h) && s.unaware(h).Has(node):
+			work++
 		case j.Created().Millis() > before, j.Retry() == 0, j.Repl() < 2, j.State() == jobstate.Acked:
 		case s.Repair.willAsk(node, h):
 			work += 2 // the check, and perhaps a copy
@@ -263,10 +270,10 @@ func (s *Shard) Relink(now unit.Millis, changed nodeset.Set) {
 	s.Queues.RepeatRequestsTo(changed)
 }
 
-// OwesEntries reports whether settings, pauses or schedules have yet to be exchanged with one of some peers.
-func (s *Shard) OwesEntries(peers nodeset.Set) bool {
+// IsCatchingUp reports whether the replicated table or the states of jobs have yet to be exchanged with one of some peers.
+func (s *Shard) IsCatchingUp(peers nodeset.Set) bool {
 	for peer := range peers.Each {
-		if s.catchUp.entries.owes(peer) || s.catchUp.missed.Has(peer) {
+		if s.catchUp.owes(peer) || s.catchUp.missed.Has(peer) {
 			return true
 		}
 	}

@@ -213,6 +213,7 @@ func (s *Shard) onGotJob(now unit.Millis, from nodeset.Node, m *wire.GotJob, fx 
 		wasPending = s.Table.Pending(h).Has(from) // a new holder may be
 	}
 	s.Queues.Confirm(h, from)
+	s.noteCurrent(h, from)
 	c := s.Table.Copies(h)
 	switch {
 	case c == nil:

@@ -46,7 +46,7 @@ func (s *Shard) knows(id *jobid.ID) bool { return s.Table.Handle(id) != 0 || s.o
 // refuseCopy answers a REPLJOB that this node has no space for.
 func (s *Shard) refuseCopy(now unit.Millis, from nodeset.Node, m *wire.Copy, fx *model.Effects) {
 	if revision := table.RevisionOf(m.Attributes); s.lacksRevision(&m.ID, revision) { // the sender must not leave the job to this copy yet
-		s.compareRevision(now, from, s.Table.Handle(&m.ID), revision, fx)
+		s.compareRevision(from, s.Table.Handle(&m.ID), revision, fx)
 		s.send(nodeset.Of(from), &wire.Dropped{ID: m.ID, Asked: true}, fx)
 		return
 	}

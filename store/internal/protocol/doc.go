@@ -31,7 +31,7 @@
 //	lists, list_*        the lists of Redis; sorted_sets.go and tube_* have the other types
 //	leader*              lists and queues with limits belong at the leader
 //	purge*               QPURGE
-//	repair*              lost copies are replaced
+//	repair*              lost copies are replaced, and outdated ones renewed
 //	settings*, pauses    the replicated table
 //	export_*, import*    backups
 //	leave*               this node stops or leaves

@@ -87,7 +87,7 @@ func (s *Shard) Sizes() Sizes {
 	return Sizes{len(s.adders), len(s.demand), len(s.fairness.requests), len(s.orphanAcks), s.purges.Len(), s.watches.Len()}
 }
 
-func (s *Shard) StaleCopies() any              { return s.stale }
+func (s *Shard) OutdatedCopies() any           { return s.outdated }
 func (s *Shard) Refusers() nodeset.Set         { return s.refusers }
 func (s *Shard) SetRefusers(nodes nodeset.Set) { s.refusers = nodes }
 func (s *Shard) SetPassAt(at unit.Millis)      { s.Passing.resumeAt = at }

@@ -12,28 +12,10 @@ import (
 )
 
 // The node that runs WORKING BODY, or NACK BODY or TTL, sends the new revision of the job to the other holders, before it announces the
-// lease or the return. A holder that has missed it is stale. It finds that out from the next message about the job, or over its next link, and asks
-// until it has the revision. Meanwhile it does not take the job over, unless the node that it asks stops answering.
+// lease or the return. A holder that has missed it finds that out from the next message about the job, or over its next link; see
+// repair_outdated.go.
 //
 // Invariant: the revision of a copy never falls, and changes only together with its body.
-
-const (
-	stalePause = 1000 // between two rounds of requests for revisions, in milliseconds
-	staleBatch = 1024 // requests in a round
-)
-
-// staleCopies has the jobs of which another node has a later revision.
-type staleCopies struct {
-	latest map[jobid.ID]laterRevision
-	line   []jobid.ID  // the keys of latest; the next request is for the first one
-	next   unit.Millis // the time of the next round
-}
-
-// laterRevision is a revision, and the node that has it.
-type laterRevision struct {
-	revision uint64
-	node     nodeset.Node
-}
 
 // longestLife is the most that NACK TTL makes of a job's life, in milliseconds. A longer one would make it endless.
 const longestLife = (model.Forever - 2*86_400) * 1000
@@ -44,7 +26,7 @@ func (s *Shard) revise(now unit.Millis, h jobid.Handle, how *Refusal, fx *model.
 	revision := s.Table.Revision(h) + 1
 	switch longer := s.prolong(h, now+unit.Millis(how.TTL)*1000); {
 	case how.Body != nil:
-		revision = s.Table.NextBodyRevision(now, how.SentAt, h, s.stale.latest[*j.ID()].revision)
+		revision = s.Table.NextBodyRevision(now, how.SentAt, h, s.outdated.here[*j.ID()].revision)
 		s.bodyReserve.take(*j.ID(), s.excessGrowth(h, how.Body))
 		s.Queues.SetBody(h, how.Body)
 	case !longer:
@@ -52,7 +34,11 @@ func (s *Shard) revise(now unit.Millis, h jobid.Handle, how *Refusal, fx *model.
 	}
 	s.Table.SetRevision(h, revision)
 	s.Table.JournalJob(h, fx)
-	s.sendRevised(now, h, s.Table.Others(h).Minus(s.Table.View().Congested), fx) // those ask for it when they get the announcement
+	congested := s.Table.Others(h).And(s.Table.View().Congested)
+	s.sendRevised(now, h, s.Table.Others(h).Minus(congested), fx)
+	if !congested.Empty() {
+		s.noteOutdated(h, congested, hasRoom)
+	}
 }
 
 // leaveTimeToRun is called before a job is delayed for some milliseconds. The clients of a tube cannot choose a TTL, so that of its
@@ -114,7 +100,7 @@ func (s *Shard) onRevised(now unit.Millis, from nodeset.Node, m *wire.Revised, f
 	switch {
 	case !s.lacksRevision(&m.ID, m.Revision):
 	case !s.Table.HasRoomForBody() || s.excessGrowth(h, m.Job.Body) > 0:
-		s.noteStale(now, from, &m.ID, m.Revision)
+		s.refuseRevised(from, m, fx)
 	default:
 		s.adoptRevision(now, h, m.Revision, &m.Job, fx)
 		s.offerRevision(h, s.Table.Others(h).Minus(m.Told).Without(from), fx)
@@ -135,6 +121,7 @@ func (s *Shard) adoptRevision(now unit.Millis, h jobid.Handle, revision uint64, 
 	s.prolong(h, now+job.TTLLeft)
 	s.Table.SetRevision(h, revision)
 	s.Table.JournalJob(h, fx)
+	s.noteRenewed(now, h)
 }
 
 // lacksRevision reports whether this node holds a job with an earlier revision than this.
@@ -145,94 +132,4 @@ func (s *Shard) lacksRevision(id *jobid.ID, revision uint64) bool {
 // HasBody reports whether this node can take a copy without storing its body.
 func (s *Shard) HasBody(m *wire.Copy) bool {
 	return s.Table.Handle(&m.ID) != 0 && !s.lacksRevision(&m.ID, table.RevisionOf(m.Attributes))
-}
-
-// onHasRevision compares revisions, and answers a request. It writes nothing to the AOF.
-//
-// Invariant: a request goes unanswered only if the link has no room for the body, and no copy waits for a revision that its source lacks.
-func (s *Shard) onHasRevision(now unit.Millis, from nodeset.Node, m *wire.HasRevision, fx *model.Effects) {
-	if l, ok := s.stale.latest[m.ID]; ok && l.node == from {
-		s.stale.latest[m.ID] = laterRevision{m.Revision, from}
-	}
-	h := s.Table.Handle(&m.ID)
-	to := nodeset.Of(from)
-	switch own := s.Table.Revision(h); {
-	case m.Asks && own > m.Revision:
-		s.sendRevised(now, h, s.withRoom(to, fx), fx)
-	case m.Asks:
-		s.send(to, &wire.HasRevision{ID: m.ID, Revision: own}, fx)
-	case s.Table.Lives(&m.ID):
-		s.compareRevision(now, from, h, m.Revision, fx)
-	}
-}
-
-// compareRevision is called with the revision that another holder has. The node with the earlier one asks for the later one.
-func (s *Shard) compareRevision(now unit.Millis, from nodeset.Node, h jobid.Handle, its uint64, fx *model.Effects) {
-	switch own := s.Table.Revision(h); {
-	case its < own:
-		s.offerRevision(h, nodeset.Of(from), fx)
-	case its > own && s.noteStale(now, from, s.Table.Slot(h).ID(), its):
-		s.requestRevision(h, from, fx)
-	}
-}
-
-// noteStale notes that a node has a later revision of a job. It returns false if this one waits for that revision already.
-func (s *Shard) noteStale(now unit.Millis, from nodeset.Node, id *jobid.ID, revision uint64) (isNew bool) {
-	t := &s.stale
-	known, listed := t.latest[*id]
-	if hasSource := known.node == from || s.answers(known.node); hasSource && known.revision >= revision {
-		return false
-	}
-	if t.latest == nil {
-		t.latest = map[jobid.ID]laterRevision{}
-		t.next = now + stalePause
-	}
-	t.latest[*id] = (laterRevision{revision, from})
-	if !listed {
-		t.line = append(t.line, *id)
-	}
-	return true
-}
-
-// requestRevision asks a node for its revision of a job, unless this one may have no memory for it.
-func (s *Shard) requestRevision(h jobid.Handle, from nodeset.Node, fx *model.Effects) {
-	m := &wire.HasRevision{ID: *s.Table.Slot(h).ID(), Revision: s.Table.Revision(h), Asks: true}
-	if s.Table.Pressure() == model.MemoryExceeded {
-		m.Revision = s.stale.latest[m.ID].revision // this only checks that the node still has it
-	}
-	s.send(nodeset.Of(from), m, fx)
-}
-
-// tickStale repeats some requests. If a node that is gone comes back, it offers its revisions again.
-func (s *Shard) tickStale(now unit.Millis, fx *model.Effects) {
-	t := &s.stale
-	if t.latest == nil || now < t.next {
-		return
-	}
-	sources := s.Table.View().Known.Minus(s.Table.View().Gone)
-	asked := 0
-	for left := len(t.line); left > 0 && asked < staleBatch; left-- {
-		id := t.line[0]
-		t.line = t.line[1:]
-		if l := t.latest[id]; s.lacksRevision(&id, l.revision) && sources.Has(l.node) {
-			s.requestRevision(s.Table.Handle(&id), l.node, fx)
-			t.line = append(t.line, id)
-			asked++
-		} else {
-			delete(t.latest, id)
-		}
-	}
-	t.next = now + stalePause
-	if len(t.line) == 0 {
-		*t = staleCopies{}
-	}
-}
-
-// isStale reports whether a node that answers has a later revision of a job.
-func (s *Shard) isStale(h jobid.Handle) bool {
-	if s.stale.latest == nil {
-		return false
-	}
-	l := s.stale.latest[*s.Table.Slot(h).ID()]
-	return l.revision > s.Table.Revision(h) && s.answers(l.node)
 }

@@ -73,7 +73,7 @@ func TestRevisionTakesOneMessageForEachHolder(t *testing.T) {
 	require.Zero(t, m.Nodes[1].S.Table.Usage().Jobs)
 }
 
-func TestStaleHolderGetsTheBody(t *testing.T) {
+func TestOutdatedHolderGetsTheBody(t *testing.T) {
 	t.Parallel()
 	for name, happens := range map[string]func(*storetest.Mesh){
 		"new link": func(m *storetest.Mesh) { m.Connect(2) },
@@ -98,7 +98,7 @@ func TestStaleHolderGetsTheBody(t *testing.T) {
 				require.NotContains(t, m.Nodes[2].Fetch("q", 1), "old")
 			}
 			require.Equal(t, allNew, bodiesOf(m, id))
-			require.Zero(t, m.Nodes[2].S.StaleCopies())
+			require.Zero(t, m.Nodes[2].S.OutdatedHere())
 		})
 	}
 }
@@ -107,7 +107,7 @@ func TestMoveDoesNotBringAnOldBodyBack(t *testing.T) {
 	t.Parallel()
 	m, _ := missedBody(t)
 	require.True(t, m.Nodes[0].Move("q", "b"))
-	m.Pass(20)
+	m.Run(200)
 	m.Kill(0, 1)
 	m.Run(8000)
 	require.Equal(t, []string{"new"}, m.Nodes[2].Fetch("b", 2))
@@ -125,7 +125,7 @@ func TestLaterBodyWinsAfterAPartition(t *testing.T) {
 	retryAt(m.Nodes[0], id, protocol.Refusal{TTL: 1_000_000})
 	m.Heal()
 	m.Connect(2)
-	m.Pass(20)
+	m.Run(200)
 	require.Equal(t, allNew, bodiesOf(m, id))
 }
 
@@ -176,7 +176,7 @@ func TestLatestSaveWins(t *testing.T) {
 			run(m, id, token)
 			m.Heal()
 			m.Connect(0)
-			m.Pass(20)
+			m.Run(200)
 			require.Equal(t, allNew, bodiesOf(m, id))
 		})
 	}

@@ -208,7 +208,7 @@ func (s *Shard) mergeReport(now unit.Millis, from nodeset.Node, r *report, fx *m
 	if r.copy != nil && r.attributes != nil {
 		s.mergeCopy(now, r.copy, fx)
 	}
-	s.compareRevision(now, from, h, table.RevisionOf(r.attributes), fx)
+	s.compareRevision(from, h, table.RevisionOf(r.attributes), fx)
 	if r.attributes != nil {
 		s.Queues.ReceiveYield(now, h, r.attributes.Yield, fx)
 		if s.Table.SetHistory(h, r.attributes.History) {

@@ -100,6 +100,14 @@ func (s *Shard) resultOf(id *jobid.ID) []byte {
 	return nil
 }
 
+// keptResultSize returns the bytes of the result of a finished job, or 0 if the job is not kept.
+func (s *Shard) keptResultSize(id *jobid.ID) int {
+	if f := s.Table.Finished().Find(id); f != nil {
+		return len(f.End.Result)
+	}
+	return 0
+}
+
 // sendFinished goes on with a round for up to n finished jobs, and reports whether the shard has no more.
 func (s *Shard) sendFinished(now unit.Millis, r *KeyRound, n int, fx *model.Effects) (done bool) {
 	for all := s.Table.Finished().Places(); r.finishedPos < len(all); r.finishedPos++ {

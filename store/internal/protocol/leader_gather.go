@@ -196,7 +196,7 @@ func (g *Gathering) Wanted(now unit.Millis, from nodeset.Node, ids, wanted []job
 			s.deleteIfExpired(now, s.Table.Handle(&ids[i]), fx)
 		}
 		switch h := s.Table.Handle(&ids[i]); {
-		case h == 0, s.isStale(h):
+		case h == 0, s.isOutdated(h):
 			wanted = append(wanted, ids[i])
 		case s.Table.Slot(h).State() == jobstate.Acked:
 			s.answerAcked(now, h, nodeset.Of(from), from, fx)

@@ -51,7 +51,7 @@ func (l *Leaving) LeaveCopies(now unit.Millis, cursor *model.Cursor, stay nodese
 	return waiting
 }
 
-// leavesWithNode reports whether a job may still be delivered, and none of the nodes in stay is known to hold it.
+// leavesWithNode reports whether a job may still be delivered, and none of the nodes in stay is known to hold its latest body.
 func (l *Leaving) leavesWithNode(h jobid.Handle, stay nodeset.Set) bool {
 	s := l.shard
 	switch j := s.Table.Slot(h); {
@@ -60,7 +60,7 @@ func (l *Leaving) leavesWithNode(h jobid.Handle, stay nodeset.Set) bool {
 	case j.Retry() == 0:
 		return !j.IsSpent()
 	}
-	return s.Table.Confirmed(h).And(stay).Empty()
+	return s.Table.Confirmed(h).Minus(s.outdatedHolders(h)).And(stay).Empty()
 }
 
 // leaveCopy asks a node that stays to hold a job, or the next one if that has refused or is silent. It returns false if

@@ -69,9 +69,6 @@ func (s *Shard) Next() (at unit.Millis, ok bool) {
 	if s.Table.HasTimedPauses() {
 		at = min(at, s.Table.NextPauseEnd())
 	}
-	if s.stale.latest != nil {
-		at = min(at, s.stale.next)
-	}
 	if s.notices.at != 0 {
 		at = min(at, s.notices.at)
 	}

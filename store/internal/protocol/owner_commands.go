@@ -83,7 +83,7 @@ func (s *Shard) disown(h jobid.Handle, t *wire.Target) (r wire.Result, hint node
 	c := s.Table.Copies(h)
 	r.Role = wire.Holder
 	r.Generation = s.Table.Generation(h)
-	r.Unfit = s.isStale(h)
+	r.Unfit = s.isOutdated(h)
 	r.Serves = s.Table.View().Role.Leads() && s.Queues.UsedAsList(s.Queues.JobQueue(j))
 	switch others := s.Table.Others(h); {
 	case j.Retry() == 0 && !others.Empty():

@@ -40,7 +40,7 @@ func (s *Shard) decision(now unit.Millis, h jobid.Handle) (d ownership.Decision)
 		return d
 	}
 	d.Knowledge = c.Knowledge
-	d.LacksBody = s.isStale(h)
+	d.LacksBody = s.isOutdated(h)
 	if len(s.locating.denied) > 0 {
 		d.Search.Denied, d.Search.Open = s.locating.denied[h]
 	}

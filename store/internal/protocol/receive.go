@@ -114,7 +114,7 @@ func (s *Shard) dispatch(now unit.Millis, from nodeset.Node, message wire.Messag
 	case *wire.Revised:
 		s.onRevised(now, from, m, fx)
 	case *wire.HasRevision:
-		s.onHasRevision(now, from, m, fx)
+		s.onHasRevision(from, m, fx)
 	case *wire.LastFailure:
 		s.onLastFailure(from, m, fx)
 	case *wire.SetAck:
@@ -166,9 +166,9 @@ func (s *Shard) Refuse(now unit.Millis, from nodeset.Node, message wire.Message,
 	case *wire.Pause, *wire.Schedule, *wire.Rules, *wire.RateUse, *wire.Queued, *wire.Leased, *wire.Delayed, *wire.List:
 		s.NoteMissed(from)
 	case *wire.Revised:
-		s.noteStale(now, from, &m.ID, m.Revision)
+		s.refuseRevised(from, m, fx)
 	case *wire.HasRevision:
-		s.onHasRevision(now, from, m, fx)
+		s.onHasRevision(from, m, fx)
 	case *wire.WillQueue:
 		if m.Audit { // this node cannot deliver the job either
 			s.send(nodeset.Of(from), &wire.Absent{ID: m.ID, Number: m.Number}, fx)

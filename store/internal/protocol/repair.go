@@ -11,7 +11,8 @@ import (
 )
 
 // Repair gives each job its REPLICATE copies back. If a holder is lost for good (View.Lost), was forgotten, or came back without its
-// copies, another holder makes a new copy, in the same way as ADDJOB does. A missing zone counts as a missing copy (copy_zones.go).
+// copies, another holder makes a new copy, in the same way as ADDJOB does. A missing zone counts as a missing copy (copy_zones.go),
+// and so does an outdated one (repair_outdated.go).
 //
 // It guarantees:
 //
@@ -55,6 +56,8 @@ type Repair struct {
 	returned nodeset.Set // those of them that had been lost, so their copies may be surplus
 	barrier  barrier     // says when their silence about a copy means yes; see repair_barrier.go
 
+	line line // see repair_line.go
+
 	found    findings
 	repaired uint64 // jobs that have all copies again, since the start
 }
@@ -78,6 +81,7 @@ type findings struct {
 	missedLoss bool              // a job has lost a copy, and the check may be past it
 	skipped    bool              // a job was skipped because this node was about to give it away, but it may stay
 	unasked    bool              // that happened in the first round, so the next check must ask its holders
+	probed     bool              // see mayProbe
 }
 
 const (
@@ -85,6 +89,10 @@ const (
 	repairPause  = 2000   // milliseconds between two checks, at first
 	repairMax    = 60_000 // and at most
 	copyOverhead = 200    // bytes of a REPLJOB besides the body
+
+	// The pause while copies are outdated, in milliseconds: at most, and while those of this node are being renewed.
+	outdatedMax  = 8000
+	renewalPause = 200
 )
 
 // Check begins a check at once, because nodes were lost, were forgotten or have come. back has nodes that can be reached again, and
@@ -115,6 +123,18 @@ func (r *Repair) checkSoon() {
 func (r *Repair) noteRepaired() {
 	r.repaired++
 	r.found.lacking = max(0, r.found.lacking-1)
+}
+
+// noteRenewed is called when an outdated copy of this node has got its body. So it has room, and asks for the others soon.
+func (r *Repair) noteRenewed(now unit.Millis) {
+	r.nextAt = min(r.nextAt, now+renewalPause)
+}
+
+// mayProbe returns true once in each check. Then a node that has refused a body asks for another one, to see whether it has room again.
+func (r *Repair) mayProbe() bool {
+	may := !r.found.probed
+	r.found.probed = true
+	return may
 }
 
 // Repaired returns how many jobs have got all their copies back.
@@ -171,7 +191,8 @@ func (r *Repair) endCheck(now unit.Millis) {
 	found := r.found
 	r.found = findings{}
 	r.level = 0
-	jobsRemain := found.lacking > 0 || found.madeCopies || found.missedLoss || found.skipped
+	someOutdated := r.shard.pruneOutdated()
+	jobsRemain := found.lacking > 0 || found.madeCopies || found.missedLoss || found.skipped || someOutdated
 	awaitsPeers := !found.reported.Or(r.barrier.unanswered).Empty()
 	switch {
 	case found.unasked:
@@ -189,7 +210,11 @@ func (r *Repair) endCheck(now unit.Millis) {
 	if found.madeCopies {
 		r.tries = 0
 	}
-	r.nextAt = now + min(repairMax, unit.Millis(repairPause)<<min(r.tries, 10))
+	longest := unit.Millis(repairMax)
+	if someOutdated {
+		longest = outdatedMax
+	}
+	r.nextAt = now + min(longest, unit.Millis(repairPause)<<min(r.tries, 10))
 }
 
 // visit does for one job what the present round is for. It returns how many bytes of copies it has sent.
@@ -201,13 +226,15 @@ func (r *Repair) visit(now unit.Millis, h jobid.Handle, fx *model.Effects) (sent
 	if !s.awaited(h) {
 		s.Queues.ExpectCopies(h, 0) // the members may have changed
 	}
+	sent = r.visitOutdated(now, h, fx)
 	if r.passesOver(h, fx) {
-		return 0
+		return sent
 	}
 	if r.phase == repairAsking {
 		r.askHolders(h, fx)
 	}
-	living := r.withoutReturned(h, s.livingHolders(h))
+	stuck := s.stuckHolders(h) // only this node knows of them, so it makes the copies
+	living := r.withoutReturned(h, s.livingHolders(h)).Minus(stuck)
 	repl := int(s.Table.Slot(h).Repl())
 	level := min(living.Len(), repairLevels-1)
 	switch {
@@ -215,12 +242,33 @@ func (r *Repair) visit(now unit.Millis, h jobid.Handle, fx *model.Effects) (sent
 		if living.Len() > repl && r.phase != repairCopying && !s.isSpreading(h) {
 			r.dropSurplus(h, living, fx)
 		}
-	case s.firstOf(h, living) != nodeset.Self:
+	case stuck.Empty() && s.firstOf(h, living) != nodeset.Self:
 		r.alertFirst(h, living, fx)
 	case r.phase != repairCopying:
 		r.found.byLevel[level]++
 	case level == r.level && !s.isSpreading(h) && !planted.Is(planted.LostForGood):
-		return r.replaceCopies(now, h, living, fx)
+		sent += r.replaceCopies(now, h, living, fx)
+	}
+	return sent
+}
+
+// visitOutdated repeats the questions about the outdated copies of a job. A request counts as the bytes that it may bring, so
+// it is made in the round of the jobs with one copy.
+func (r *Repair) visitOutdated(now unit.Millis, h jobid.Handle, fx *model.Effects) (requested int64) {
+	s := r.shard
+	if r.phase == repairAsking {
+		s.noteMissedNews(now, h, r.back)
+	}
+	if r.phase == repairCounting { // they may have got the body in another way
+		s.askRevision(h, s.withRoom(s.answeringOf(s.outdatedHolders(h)), fx), fx)
+	}
+	switch {
+	case !s.isOutdated(h):
+	case r.phase != repairCopying:
+		r.found.byLevel[1]++
+	case r.level == 1:
+		s.requestRevision(h, fx)
+		return int64(s.Table.Slot(h).BodyLen()) + copyOverhead
 	}
 	return 0
 }
@@ -299,7 +347,7 @@ func (r *Repair) replaceCopies(now unit.Millis, h jobid.Handle, living nodeset.S
 	s := r.shard
 	j := s.Table.Slot(h)
 	v := s.Table.View()
-	able := v.Available().Minus(v.Full).Minus(living)
+	able := v.Available().Minus(v.Full).Minus(living).Minus(s.stuckHolders(h))
 	copies := min(able.Len(), int(j.Repl())-living.Len())
 	zones := v.Zones.Missing(living, int(j.Repl()), able.Minus(s.refusing(now)))
 	if copies <= 0 && zones == 0 {

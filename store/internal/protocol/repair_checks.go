@@ -96,26 +96,30 @@ func (s *Shard) askAll(h jobid.Handle, living nodeset.Set, fx *model.Effects) {
 	s.sendCheck(h, ask, fx)
 }
 
-// sendCheck asks nodes whether they hold a job. Those that cannot be reached, or whose link fails, are asked when they are back.
+// sendCheck asks nodes whether they hold a job, and tells them its revision. Those that cannot be reached, or whose link fails, are asked
+// when they are back.
 func (s *Shard) sendCheck(h jobid.Handle, to nodeset.Set, fx *model.Effects) {
+	s.offerRevision(h, to.And(s.Table.View().Reachable), fx)
 	s.send(to.And(s.Table.View().Reachable), s.checkOf(h), fx)
 }
 
 // sendCheckAfterAOF is sendCheck for a copy that may be new here. The question also says that this node has the job, so it must not
 // overtake a DROPPED or GOTJOB that waits for the AOF.
 func (s *Shard) sendCheckAfterAOF(h jobid.Handle, to nodeset.Set, fx *model.Effects) {
+	s.offerRevision(h, to.And(s.Table.View().Reachable), fx)
 	s.sendAfterAOF(to.And(s.Table.View().Reachable), s.checkOf(h), fx)
 }
 
 // onCheckCopy is called when a holder asks whether this node has a copy.
 //
-// Invariant: silence means yes. A node without the job always answers.
+// Invariant: silence means yes. A node without the job always answers, and one with a revised job names its revision.
 func (s *Shard) onCheckCopy(now unit.Millis, from nodeset.Node, id *jobid.ID, fx *model.Effects) {
 	if s.Table.Handle(id) == 0 {
 		s.tombstones.Add(tombstone.Of(id, tombstone.DeniedCopy, 0))
 		s.sendAfterAOF(nodeset.Of(from), &wire.Dropped{ID: *id, Asked: true, AOFIncomplete: !s.Table.View().Complete}, fx)
 		return
 	}
+	s.offerRevision(s.Table.Handle(id), nodeset.Of(from), fx)
 	s.onHolders(now, from, id, nodeset.Of(from), fx)
 }
 

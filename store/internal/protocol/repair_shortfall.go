@@ -24,12 +24,14 @@ const aloneOverdue = 1500
 type Shortfall struct {
 	Alive     nodeset.Set // the peers whose copies count
 	Doubtful  nodeset.Set // those of them that count only when they have answered the check of the copies
+	Behind    nodeset.Set // peers that may have missed revisions, which the check has yet to compare or a link to deliver
 	MaxCopies int         // no job needs more copies than this
 	Now       unit.Millis // in milliseconds
 
-	Jobs    int // the result of CountMissing
-	Results int // the result of CountMissingResults
-	Keys    int // the result of CountMissingKeys
+	Jobs     int // the result of CountMissing
+	Outdated int // its other result, for the stop check: outdated copies here, and those of peers that have missed news
+	Results  int // the result of CountMissingResults
+	Keys     int // the result of CountMissingKeys
 
 	nextKey unique.Position // where CountMissingKeys goes on
 }
@@ -37,32 +39,56 @@ type Shortfall struct {
 // CountMissing counts the jobs that lack copies.
 func (s *Shard) CountMissing(f *Shortfall, cursor *model.Cursor) {
 	trusted := f.Alive.Minus(f.Doubtful.And(s.Repair.Unverified())).With(nodeset.Self)
+	compared := trusted.Minus(f.Behind).Minus(s.Repair.Unverified()) // these are known to have the latest revisions, or to lack them
 	for h := range s.Table.Walk(cursor) {
-		if s.countsAsMissing(h, trusted, f) && !planted.Is(planted.BlindCheck) {
+		nodes := trusted
+		if s.Table.Revision(h) != 0 {
+			nodes = compared
+		}
+		if s.countsAsMissing(h, nodes, f) && !planted.Is(planted.BlindCheck) {
 			f.Jobs++
+		}
+		if s.countsAsOutdated(h, nodes, f) && !planted.Is(planted.OutdatedCounts) {
+			f.Outdated++
 		}
 	}
 }
 
+// needsCopies reports whether the count includes a job.
+func (s *Shard) needsCopies(h jobid.Handle) bool {
+	j := s.Table.Slot(h)
+	return j.Retry() > 0 && j.Repl() >= 2 && j.State() != jobstate.Acked && !s.awaited(h)
+}
+
+// suffice reports whether a job needs no other holders than these.
+func (s *Shard) suffice(h jobid.Handle, holders nodeset.Set, f *Shortfall) bool {
+	return holders.Len() >= min(int(s.Table.Slot(h).Repl()), f.MaxCopies) && !s.lacksZone(h, holders)
+}
+
 // countsAsMissing reports whether a job has too few copies on some nodes, and this node is the one to count it.
 func (s *Shard) countsAsMissing(h jobid.Handle, nodes nodeset.Set, f *Shortfall) bool {
-	j := s.Table.Slot(h)
-	c := s.Table.Copies(h)
-	if j.Retry() == 0 || j.Repl() < 2 || j.State() == jobstate.Acked || s.awaited(h) {
+	if !s.needsCopies(h) {
 		return false
 	}
-	enough := func(holders nodeset.Set) bool {
-		return holders.Len() >= min(int(j.Repl()), f.MaxCopies) && !s.lacksZone(h, holders)
-	}
+	c := s.Table.Copies(h)
 	have := s.Table.Confirmed(h).And(nodes)
 	switch spreading := c != nil && c.Is(table.FlagSpreading); {
-	case enough(have):
-		return false
-	case spreading && enough(s.Table.Holders(h).And(nodes)): // the other holders take the pending copies for granted
+	case s.suffice(h, have, f): // only the source knows of an outdated copy
+		outdated := s.outdatedHolders(h)
+		return !outdated.Empty() && !s.suffice(h, have.Minus(outdated), f) && !planted.Is(planted.OutdatedCounts)
+	case spreading && s.suffice(h, s.Table.Holders(h).And(nodes), f): // the other holders take the pending copies for granted
 		longAlone := have.Len() == 1 && c.Tries() > 0 && s.Table.ToClusterTime(f.Now)-s.Table.Added(h).Millis() >= aloneOverdue
 		return c.Is(table.FlagRepairing) || c.Tries() >= copiesOverdue || longAlone
 	}
 	return s.firstOf(h, have) == nodeset.Self
+}
+
+// countsAsOutdated reports whether a job needs this node's copy although that is outdated, or one of some nodes has missed news of it.
+func (s *Shard) countsAsOutdated(h jobid.Handle, nodes nodeset.Set, f *Shortfall) bool {
+	if !s.missedNews(h).And(nodes).Empty() {
+		return true
+	}
+	return s.isOutdated(h) && s.needsCopies(h) && !s.suffice(h, s.Table.Confirmed(h).And(nodes).Without(nodeset.Self), f)
 }
 
 // CountMissingResults counts the finished jobs that lack copies, each at only one holder.

@@ -55,7 +55,7 @@ type Shard struct {
 	circle        circle
 	locating      locating
 	notices       notices
-	stale         staleCopies
+	outdated      outdatedCopies
 	bodyReserve   bodyReserve
 	audited       model.Cursor // how far Audit is
 	recentEnds    unique.RecentEnds
@@ -84,7 +84,7 @@ func (s *Shard) init(now unit.Millis) {
 	s.orphanNext = model.MaxTime
 	s.Claims = newClaims(s)
 	s.fairness = fairness{}
-	s.stale = staleCopies{}
+	s.outdated = outdatedCopies{}
 	s.PastElements = pastelements.New(now)
 	s.Passing.clear()
 	s.awaitedBy = nil

@@ -19,7 +19,6 @@ func (s *Shard) Tick(now unit.Millis, budget int, fx *model.Effects) (more bool)
 	s.Claims.tick(now, fx)
 	s.tickDisplaced(now, fx)
 	s.tickNotices(now, fx)
-	s.tickStale(now, fx)
 	s.tickStocks(now, fx)
 	s.tickRemovals(now, fx)
 	if s.dropSuperseded(now, budget, fx) {

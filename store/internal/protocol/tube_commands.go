@@ -48,7 +48,7 @@ func (s *Shard) Lease(now unit.Millis, id *jobid.ID, how model.FetchOptions, fx 
 
 func (s *Shard) mayLease(now unit.Millis, h jobid.Handle) bool {
 	q := s.Queues.JobQueue(s.Table.Slot(h))
-	if s.Table.View().Minority || s.Queues.PhaseOf(h) == model.Active || s.Table.Generation(h) >= lastGeneration || s.isStale(h) {
+	if s.Table.View().Minority || s.Queues.PhaseOf(h) == model.Active || s.Table.Generation(h) >= lastGeneration || s.isOutdated(h) {
 		return false
 	}
 	return s.Queues.LimitsAllow(now, q, h)

@@ -185,11 +185,17 @@ func (m *Mesh) Run(ms unit.Millis) {
 // Upkeep lets one shard locate its jobs, and send up to RepairBytes of copies.
 func (m *Mesh) Upkeep(s *protocol.Shard, fx *model.Effects) {
 	s.Locate(m.Now, 1<<20, fx)
-	for left := m.RepairBytes; left > 0; m.Repairs++ {
+	left := m.RepairBytes
+	for ; left > 0; m.Repairs++ {
 		if _, ok := s.Repair.Level(m.Now); !ok {
-			return
+			break
 		}
 		left -= s.Repair.Step(m.Now, 256, left, fx)
+	}
+	for more := true; more && left > 0; {
+		var sent int64
+		sent, more = s.Repair.Renew(m.Now, 256, left, fx)
+		left -= sent
 	}
 }
 

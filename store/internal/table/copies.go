@@ -60,6 +60,7 @@ const (
 	FlagLeaseIntact                     // the lease of the latest delivery by this node has not run out here
 	FlagDefaultSync                     // see Spec.DefaultSync
 	FlagKeepsWaiting                    // see KeepWaiting
+	FlagMissedNews                      // a holder has returned without knowing of its end, death or return; see protocol/repair_news.go
 )
 
 // Wait is a reason why a job stays in its state.
