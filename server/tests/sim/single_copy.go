@@ -69,7 +69,7 @@ var singleCopyCases = []singleCopyCase{
 	}},
 	{"refused copies of an import", 3, func(b *blackout) {
 		command := b.importOf(pushSole)
-		b.fill(without(b.procs, b.leader), 100)
+		b.fillBeforeCopies(without(b.procs, b.leader))
 		b.confirmWords(b.leader, command)
 	}},
 	{"repeated key at a single node", 1, func(b *blackout) { b.repeat(b.here, addSole) }},
@@ -167,9 +167,32 @@ func (b *blackout) isolate(p *proc) { b.net.separate([]*proc{p}, without(b.procs
 
 // fill lets nodes use so many per cent of their memory. Their peers do not know that yet.
 func (b *blackout) fill(procs []*proc, percent int64) {
+	addBallast(procs)
+	limitMemory(procs, percent)
+}
+
+// fillBeforeCopies makes nodes full while the leader's copies are on their way to them. An import takes so long that the leader could
+// otherwise hear of it first, and refuse the job.
+func (b *blackout) fillBeforeCopies(procs []*proc) {
+	addBallast(procs)
+	var watch func()
+	watch = func() {
+		if b.leader.hasSoleJob() {
+			limitMemory(procs, 100)
+		} else {
+			b.in(1, watch)
+		}
+	}
+	watch()
+}
+
+func addBallast(procs []*proc) {
 	for _, p := range procs {
 		p.askAndWait("ADDJOB ballast " + strings.Repeat("x", 20<<10) + " 0 REPLICATE 1")
 	}
+}
+
+func limitMemory(procs []*proc, percent int64) {
 	for _, p := range procs {
 		setMaxMemory([]*proc{p}, p.node.Shards.Used()*100/percent)
 	}
