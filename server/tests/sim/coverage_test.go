@@ -29,7 +29,7 @@ var leastMade = map[int][]string{
 		"waits", "zone loss",
 	},
 	1000: {
-		drainsCheck, idleCheck, keptCheck, productionCheck, refusesCheck, reopensCheck, replyCheck, safeCheck, workCheck,
+		drainsCheck, idleCheck, keptCheck, outdatedCheck, productionCheck, refusesCheck, reopensCheck, replyCheck, safeCheck, workCheck,
 		"access", "active", "by number", "counts by state", "early", "element lost", "end reported", "failover", "group active",
 		"group rate", "handover", "in order", "key is freed", "limited job lost", "living node", "move keeps copies", "nack", "once",
 		"one list", "one number", "one tube", "pushed once", "rate", "read", "read only", "repair", "repeated", "result", "run has job",

@@ -117,6 +117,7 @@
 //	operator.go      replaces, adds, drains and forgets nodes, and trusts only CLUSTER CANSTOP
 //	operator_faults.go  the faults during those changes, and the check that a living majority works
 //	operator_clients.go the checks that those changes lose nothing, and leave no command unanswered
+//	outdated.go      the check that CLUSTER CANSTOP counts no copy that has missed a body or a result
 //	membership.go    how the news of those changes spreads
 //	full.go          fills a cluster with each kind of queue, and checks that workers drain it
 //	full_workers.go  those queues and workers

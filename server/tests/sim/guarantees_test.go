@@ -27,8 +27,11 @@ var proofs = map[string][]proof{
 		{"promise", planted.GotJobBeforeLog}, {"recovery", planted.AckBeforeSync}, {"promise", planted.SkipDirSync},
 		{singleCopyCheck, planted.UnsyncedSingle},
 	},
-	"Repair":             {{"repair", planted.LostForGood}},
-	"Stop check":         {{safeCheck, planted.BlindCheck}, {keptCheck, planted.BlindCheck}, {progressCheck, planted.LostForGood}},
+	"Repair": {{"repair", planted.LostForGood}},
+	"Stop check": {
+		{safeCheck, planted.BlindCheck}, {keptCheck, planted.BlindCheck}, {progressCheck, planted.LostForGood},
+		{outdatedCheck, planted.OutdatedCounts},
+	},
 	"Membership changes": {{workCheck, planted.HastyLeaver}, {replyCheck, planted.EndlessWait}},
 	"Restarts":           {{"hidden", planted.NoLocating}, {"scale down", planted.NoLastCopy}},
 	"Takeover": {

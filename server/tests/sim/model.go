@@ -68,7 +68,8 @@ type twin struct {
 // runComparison runs only those parts of a seed that have their own nodes.
 func runComparison(o Options) *Result {
 	return runParts(o, (*sim).compareWithOneNode, (*sim).compareTubes, (*sim).probeTenant, (*sim).operate, (*sim).compareProduction,
-		(*sim).compareWithNodeDown, (*sim).fillAndDrain, (*sim).probeReplace, (*sim).checkAnswers, (*sim).probeCalm, (*sim).probeSingleCopy)
+		(*sim).compareWithNodeDown, (*sim).fillAndDrain, (*sim).probeReplace, (*sim).checkAnswers, (*sim).probeCalm, (*sim).probeSingleCopy,
+		(*sim).probeOutdated)
 }
 
 // runParts runs some of those parts, until one fails.

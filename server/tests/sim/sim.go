@@ -201,6 +201,9 @@ func (s *sim) run() {
 	case singleCopyCheck:
 		s.probeSingleCopy()
 		return
+	case outdatedCheck:
+		s.probeOutdated()
+		return
 	case movesCheck, idleCheck:
 		s.probeCalm()
 		return
