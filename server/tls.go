@@ -7,6 +7,7 @@ import (
 	"log/slog"
 	"net"
 
+	"github.com/disqo/disqo/cluster/socket"
 	"github.com/disqo/disqo/cluster/tlsgate"
 	"github.com/disqo/disqo/server/broker/certs"
 	"github.com/disqo/disqo/server/config"
@@ -70,11 +71,17 @@ type tlsListener struct {
 	server *tlsgate.Server
 }
 
-// Accept implements net.Listener. The handshake comes later, so that a slow client does not delay others.
+// Accept implements net.Listener. The handshake comes later, so that a slow client does not delay others. After a freeze, thousands
+// of clients may have left while they waited to be accepted. Closing them here is the fastest way to reach those that still wait.
 func (l tlsListener) Accept() (net.Conn, error) {
-	nc, err := l.Listener.Accept()
-	if err != nil {
-		return nil, err
+	for {
+		nc, err := l.Listener.Accept()
+		if err != nil {
+			return nil, err
+		}
+		if !socket.HungUp(socket.Raw(nc)) {
+			return conn.TLS(nc, l.server), nil
+		}
+		_ = nc.Close()
 	}
-	return conn.TLS(nc, l.server), nil
 }

@@ -6,6 +6,7 @@ import (
 	"io"
 	"net"
 	"strings"
+	"syscall"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -50,9 +51,12 @@ func TestClientThatHasLeftGetsNoHandshake(t *testing.T) {
 		require.ErrorIs(t, tls.Client(helloOnly{nc}, &tls.Config{ServerName: "localhost"}).Handshake(), io.EOF)
 		require.NoError(t, nc.(*net.TCPConn).CloseWrite())
 		answer, err := io.ReadAll(nc)
-		require.NoError(t, err)
+		if err != nil {
+			require.ErrorIs(t, err, syscall.ECONNRESET, "the hello was not even read")
+		}
 		const alertBytes = 7
 		require.LessOrEqual(t, len(answer), alertBytes, name)
 	}
+	require.Zero(t, b.Stats.Connections.Total())
 	require.Zero(t, b.Cluster.Refused(), "a node that has given up is no stranger")
 }
