@@ -12,7 +12,7 @@ import (
 
 // Times in milliseconds.
 const (
-	shortageWait  = 1500   // until a leader acts on a shortage; by then the peers have said whether they have filled up with it
+	shortageWait  = 1500   // until a leader acts on a shortage of memory; by then the peers have said whether they have filled up with it
 	shortageLasts = 30_000 // a node stays a poor candidate, or nodes that hover around their limits would pass the lead back and forth
 	measureEvery  = 1000   // between two walks over the queues
 )
@@ -43,10 +43,10 @@ func (s *shortage) isRecent(now unit.Millis) bool {
 // roomierPeers returns the peers to which a leader without room can leave its queues. The caller holds Leader.mu.
 func (l *Leader) roomierPeers() nodeset.Set {
 	switch {
-	case l.shortage.measuredAt == 0:
-		return nodeset.Set{}
 	case l.shards.DiskIsFull(): // a peer with little memory left still does better
 		return l.peers.View().Reachable
+	case l.shortage.measuredAt == 0:
+		return nodeset.Set{}
 	}
 	return l.gate.PeersWithRoom(l.shortage.queueBytes)
 }
