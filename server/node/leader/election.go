@@ -76,7 +76,7 @@ func (l *Leader) elect(now unit.Millis, old *model.View, d *peers.Draft) (change
 	}
 	l.followed = cmp.Or(own.Leader, l.followed)
 	l.takeRole(&facts, d)
-	l.reviewStandIn(v)
+	l.reviewStandIn(now, v)
 	v.Starting = l.isStarting(&facts, v.Role)
 	hastened := l.reviewRulesWait(now, v)
 	v.TookOverAt = old.TookOverAt

@@ -81,21 +81,22 @@ type Leader struct {
 	fetched   atomic.Bool // a GETJOB was forwarded
 	standsIn  atomic.Bool
 
-	mu         sync.Mutex
-	members    []*member // in the order of their numbers
-	byID       map[nodeset.ID]*member
-	candidates []election.Node // the memory of election.Facts.Peers
-	election   *election.Election
-	stalls     election.Stalls
-	shortage   shortage
-	followed   nodeset.ID  // the last leader of this node, until it is known to lead no more
-	boundUntil unit.Millis // until then, a leader that was removed may still count on this node's backing; ms
-	term       term
-	serving    bool         // the lists were gathered in this term, apart from gatherer.deferred
-	target     nodeset.Node // of streams
-	joinBy     unit.Millis  // when joinWait ends; 0: it has not begun
-	gather     gatherer
-	mustGather bool // the node cannot be standalone: it has peers, or has not gathered since it had
+	mu           sync.Mutex
+	members      []*member // in the order of their numbers
+	byID         map[nodeset.ID]*member
+	candidates   []election.Node // the memory of election.Facts.Peers
+	election     *election.Election
+	stalls       election.Stalls
+	shortage     shortage
+	standInUntil unit.Millis // see StandsIn
+	followed     nodeset.ID  // the last leader of this node, until it is known to lead no more
+	boundUntil   unit.Millis // until then, a leader that was removed may still count on this node's backing; ms
+	term         term
+	serving      bool         // the lists were gathered in this term, apart from gatherer.deferred
+	target       nodeset.Node // of streams
+	joinBy       unit.Millis  // when joinWait ends; 0: it has not begun
+	gather       gatherer
+	mustGather   bool // the node cannot be standalone: it has peers, or has not gathered since it had
 	voting
 
 	// These have locks of their own, under which no other is taken.

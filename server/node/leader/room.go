@@ -14,6 +14,7 @@ import (
 const (
 	shortageWait  = 1500   // until a leader acts on a shortage of memory; by then the peers have said whether they have filled up with it
 	shortageLasts = 30_000 // a node stays a poor candidate, or nodes that hover around their limits would pass the lead back and forth
+	standInLasts  = 5000   // a full node often has room for a moment, until its next copies arrive
 	measureEvery  = 1000   // between two walks over the queues
 )
 
@@ -80,8 +81,10 @@ func (l *Leader) measureQueues(now unit.Millis) {
 // It takes no lock.
 func (l *Leader) StandsIn() bool { return l.standsIn.Load() }
 
-// reviewStandIn sets the result of StandsIn.
-func (l *Leader) reviewStandIn(v *model.View) {
-	exhausted := l.shards.DiskIsFull() || l.shards.MemoryLevel() >= 2
-	l.standsIn.Store(exhausted && forwards(v) && !v.Full.Has(v.Leader))
+// reviewStandIn sets the result of StandsIn. The caller holds Leader.mu.
+func (l *Leader) reviewStandIn(now unit.Millis, v *model.View) {
+	if l.shards.DiskIsFull() || l.shards.MemoryLevel() >= 2 {
+		l.standInUntil = now + standInLasts
+	}
+	l.standsIn.Store(now < l.standInUntil && forwards(v) && !v.Full.Has(v.Leader))
 }

@@ -182,8 +182,10 @@ func TestNodeGetsItsCopiesWhenItsDiskHasSpaceAgain(t *testing.T) {
 		require.Equal(t, 2, s.copies(id))
 		s.disks[0].SetCapacity(1 << 30)
 		servertest.Until(t, "the job has three copies", 2*recovery, func() bool { return s.copies(id) == 3 })
-		own := s.c[0].Job("plain", "x", "REPLICATE", "1")
-		require.Equal(t, "queued", s.state(0, own))
+		addsHere := func() bool { return s.state(0, s.c[0].Job("plain", "x", "REPLICATE", "1")) == "queued" }
+		require.False(t, addsHere(), "the disk may be full again in a moment")
+		time.Sleep(recovery)
+		require.True(t, addsHere())
 	})
 }
 
