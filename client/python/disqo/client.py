@@ -52,7 +52,7 @@ def _cut_silent(reply: Any) -> tuple[Any, int]:
 
 def _execute(nodes: Nodes, command: Command, limit: float) -> Any:
     """Return the reply of the first node that answers, or raise it if it is an error."""
-    reply = nodes.first(lambda node: nodes.run(node, [command], limit))[0]
+    reply = nodes.run_anywhere([command], limit)[0]
     if isinstance(reply, Exception):
         raise reply
     return reply
@@ -246,7 +246,7 @@ class Client:
         asides = self._settings.refresh({command[1] for command in commands})
         if followup:
             commands = [(*command, "FOLLOWUP") for command in commands]
-        return add_jobs(self._nodes, commands, limit, repeat, followup, asides)
+        return add_jobs(self._nodes, commands, limit, repeat, asides)
 
     @own_errors()
     def find(self, queue: Text, key: Text) -> str | None:
@@ -396,8 +396,6 @@ class Client:
         kept: list[Release] = []
         reply = self._nodes.run(node, [["GETJOB", *words]], seconds + ANSWER_TIME, kept if held else None)[0]
         self._hold(reply if isinstance(reply, list) else [], kept)
-        if action(reply) is Action.OTHER_NODE_IF_ACCEPTED:
-            self._nodes.avoid(node, reply)
         if temporary(reply):
             raise Unreachable(f"{node.address}: {reply}") from reply
         if isinstance(reply, Exception):
@@ -429,15 +427,7 @@ class Client:
 
     def _subscribe(self, channel: Text) -> Any:
         """Return a redis.client.PubSub of the first node that answers."""
-        def ask(node: Node) -> Any:
-            start = time.monotonic()
-            try:
-                return node.subscribe(channel)
-            except Unreachable as e:
-                self._nodes.avoid(node, e, time.monotonic() - start)
-                raise
-
-        return self._nodes.first(ask)
+        return self._nodes.first(partial(self._nodes.subscribe, channel=channel))
 
     @own_errors()
     def _pipeline(self, commands: Sequence[Command], *, limit: float = ANSWER_TIME, repeat: bool = True) -> list[Any]:
@@ -446,7 +436,7 @@ class Client:
         Error replies are returned, not raised. Without repeat, no second node is asked if the
         first one may have executed the commands.
         """
-        return self._nodes.first(lambda node: self._nodes.run(node, commands, limit, repeat=repeat), repeat)
+        return self._nodes.run_anywhere(commands, limit, repeat)
 
     def _everywhere(self, commands: Sequence[Command], *, limit: float = ANSWER_TIME) -> list[list[Any] | None]:
         """Run commands at each node, and return its replies, or None if it does not answer or is avoided.

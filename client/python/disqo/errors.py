@@ -124,19 +124,16 @@ class Action(Enum):
     REPEAT_HERE = auto()
     REPEAT_WITH_KEY = auto()
     OTHER_NODE = auto()
-    OTHER_NODE_IF_ACCEPTED = auto()  # the node is full: a producer of new work gives up
+    PASS_FULL_NODE = auto()  # try another node, but do not avoid this one: workers must drain it
 
 
 _BY_CODE = {
-    "PAUSED": QueuePaused, "MAXLEN": QueueFull, "OOM": OutOfMemory, "NOREPL": UnconfirmedCopies,
+    "PAUSED": QueuePaused, "MAXLEN": QueueFull, "OOM": OutOfMemory, "NOREPL": NotEnoughCopies,
 }
 
 
 # redis-py raises these errors as classes of their own, and removes the code from the text.
-_CODES = {
-    "OutOfMemoryError": "OOM", "TryAgainError": "TRYAGAIN", "NoPermissionError": "NOPERM",
-    "BusyLoadingError": "LOADING",
-}
+_CODES = {"OutOfMemoryError": "OOM", "TryAgainError": "TRYAGAIN", "NoPermissionError": "NOPERM"}
 
 # By code, or by the start of the text after ERR, which redis-py removes.
 _ACTIONS = {
@@ -148,8 +145,8 @@ _ACTIONS = {
     "INCOMPLETE": Action.REPEAT_WITH_KEY,
     "TRYAGAIN": Action.REPEAT_HERE,
     "UNBLOCKED": Action.REPEAT_HERE,
-    "OOM": Action.OTHER_NODE_IF_ACCEPTED,
-    "MISCONF": Action.OTHER_NODE_IF_ACCEPTED,
+    "OOM": Action.PASS_FULL_NODE,
+    "MISCONF": Action.PASS_FULL_NODE,
 }
 
 
@@ -166,6 +163,8 @@ def action(reply: Any) -> Action | None:
         return None
     if isinstance(reply, NODE_FAILURES):
         return Action.REPEAT_WITH_KEY if isinstance(reply, Unanswered) else Action.OTHER_NODE
+    if code(reply) == "NOREPL" and "out of memory" in str(reply):
+        return Action.PASS_FULL_NODE
     by_text = (what for start, what in _ACTIONS.items() if str(reply).startswith(start))
     return _ACTIONS.get(code(reply)) or next(by_text, Action.GIVE_UP)
 
@@ -175,16 +174,23 @@ def temporary(reply: Any) -> bool:
     return action(reply) not in (None, Action.GIVE_UP)
 
 
+def announces_stop(reply: Any) -> bool:
+    """Whether a node closes the connection after this reply. After any other LEAVING, it keeps it."""
+    return code(reply) == "LEAVING" and "This node is stopping" in str(reply)
+
+
 def broke(error: DisqoError) -> bool:
     """Whether a connection has ended, as opposed to a node that is silent or turns its clients away."""
     cause = error.__cause__
     failed = isinstance(cause, (redis.ConnectionError, ConnectionError)) and not temporary(cause)
-    return failed or code(cause) == "LEAVING"
+    return failed or announces_stop(cause)
 
 
 def refusal(reply: Exception, ids: list[str | None]) -> AddError:
     """Return the error for a refused ADDJOB."""
-    other = UnconfirmedAdd if action(reply) is Action.REPEAT_WITH_KEY else AddError
-    error = _BY_CODE.get(code(reply), other)(str(reply))
+    if action(reply) is Action.REPEAT_WITH_KEY:
+        error: AddError = (UnconfirmedCopies if code(reply) == "NOREPL" else UnconfirmedAdd)(str(reply))
+    else:
+        error = _BY_CODE.get(code(reply), AddError)(str(reply))
     error.ids = ids
     return error

@@ -41,6 +41,7 @@ def test_all_connections_of_a_worker_have_one_name(broker: Broker) -> None:
         client._getjob(["q"], 1, 0, True)  # a held job keeps its connection, so the NACK takes another
         assert client._tell("NACK", [job]) == [1]
         with closing(client._subscribe("news")):
+            client.execute("PING")
             first, *others = names(broker)
         assert f":{os.getpid()}:" in first and others == [first] * 2
 

@@ -110,7 +110,7 @@ def _leave(channel: Any, step: Step) -> bool:
 def _has_no_room(error: Exception) -> bool:
     others_are_full = code(error) == "NOREPL" and "memory" in str(error)
     queue_refuses = code(error) in ("PAUSED", "MAXLEN")  # a quota refuses a follow-up if its user lacks +getjob
-    return others_are_full or queue_refuses or action(error) is Action.OTHER_NODE_IF_ACCEPTED
+    return others_are_full or queue_refuses or action(error) is Action.PASS_FULL_NODE
 
 
 def in_worker() -> bool:

@@ -47,7 +47,7 @@ class NotReady(Refused):
 
 def refusal(reply: Exception) -> Refused:
     """Return the error for a refused message."""
-    if action(reply) not in (Action.GIVE_UP, Action.OTHER_NODE_IF_ACCEPTED):
+    if action(reply) not in (Action.GIVE_UP, Action.PASS_FULL_NODE):
         return NotReady(str(reply))
     return Full(str(reply)) if code(reply) == "MAXLEN" else Refused(str(reply))
 

@@ -9,19 +9,19 @@ from .node import Aside, Command, Node
 from .nodes import Nodes
 from .pauses import pauses
 
-_ATTEMPTS = 7  # the pauses between them take about 3.5 seconds
+_ATTEMPTS = 8  # the pauses between them take about 3.5 seconds
 _ATTEMPTS_HERE = 3  # then other nodes are asked: this one may be cut off from them
 _LONGEST_PAUSE = 1.0
 
 
-def add_jobs(nodes: Nodes, commands: Sequence[Command], limit: float, repeat: bool, followup: bool,
+def add_jobs(nodes: Nodes, commands: Sequence[Command], limit: float, repeat: bool,
              asides: Sequence[Aside] = ()) -> list[Any]:
     """Run ADDJOBs, and return their replies, with errors. It raises an error if no job's outcome is known.
 
     limit is how many seconds a reply may take; no repetition starts after that time. repeat says that the commands
-    have a key, or may add duplicates. followup says that they continue accepted work.
+    have a key, or may add duplicates.
     """
-    elsewhere = {Action.OTHER_NODE, Action.OTHER_NODE_IF_ACCEPTED} if followup else {Action.OTHER_NODE}
+    elsewhere = {Action.OTHER_NODE, Action.PASS_FULL_NODE}
     here = {Action.REPEAT_HERE, Action.REPEAT_WITH_KEY} if repeat else {Action.REPEAT_HERE}
     replies: list[Any] = [None] * len(commands)
     pending = list(range(len(commands)))
@@ -45,7 +45,8 @@ def add_jobs(nodes: Nodes, commands: Sequence[Command], limit: float, repeat: bo
         for answer in answers if again else []:
             # The rest of a batch gets LEAVING on a closed connection. A load balancer may give the next one a node.
             if action(answer) in elsewhere and code(answer) != "LEAVING":
-                nodes.avoid(node, answer)
+                if action(answer) is Action.OTHER_NODE:
+                    nodes.avoid(node, answer)
                 raise Unreachable(f"{node.address}: {answer}")
 
     end = time.monotonic() + limit

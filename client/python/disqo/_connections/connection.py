@@ -1,6 +1,7 @@
 """Extends the connections of redis-py with a greeting, and with the checks for a discovered address."""
 
 import copy
+import functools
 import ssl
 import sys
 import time
@@ -11,9 +12,12 @@ import redis
 from redis.backoff import NoBackoff
 from redis.retry import Retry
 
-from ..errors import code
+from ..errors import code, temporary
 
 Members = dict[tuple[str, int], str]  # the IDs of nodes, by host and port
+
+LOST = (redis.ConnectionError, redis.TimeoutError, redis.InvalidResponse, OSError)
+"""The errors after which a connection cannot be used."""
 
 _HELLO = b"*1\r\n$5\r\nHELLO\r\n"
 _CAPA = b"*3\r\n$6\r\nCLIENT\r\n$4\r\nCAPA\r\n$7\r\nleaving\r\n"
@@ -56,6 +60,13 @@ def _text(value: Any) -> str:
     return value.decode() if isinstance(value, bytes) else str(value)
 
 
+@functools.cache
+def _keeping_connection(parser: Any) -> type:
+    """Return a parser for which LOADING is a reply like any other. redis-py would end the connection."""
+    classes = {code: error for code, error in parser.EXCEPTION_CLASSES.items() if code != "LOADING"}
+    return type(parser.__name__, (parser,), {"EXCEPTION_CLASSES": classes})
+
+
 class _Greeting:
     """Sends HELLO after the login. A frozen node accepts connections too, so only a reply shows that it works.
 
@@ -66,11 +77,27 @@ class _Greeting:
     disqo_used = 0.0
     """The time.monotonic() of the last reply."""
     _used_at = 0.0  # the same as time.time()
+    _has_connected = False
 
     def __init__(self: Any, **options: Any) -> None:
         self._custom_login = options.pop("redis_connect_func", None)
         super().__init__(**options)
         self.redis_connect_func = _Greeting.on_connect  # redis-py 6 does not call on_connect by itself
+
+    def set_parser(self, parser_class: type) -> None:
+        super().set_parser(_keeping_connection(parser_class))  # type: ignore[misc]
+
+    def _connect(self) -> Any:
+        if self._has_connected:  # redis-py reconnects by itself, which would bypass the pauses of Pool
+            raise redis.ConnectionError("the connection has ended")
+        sock = super()._connect()  # type: ignore[misc]
+        self._has_connected = True
+        return sock
+
+    @property
+    def has_ended(self: Any) -> bool:
+        """Whether this side has closed the connection."""
+        return self._sock is None
 
     def note_use(self) -> None:
         """Note that a reply has arrived."""
@@ -95,15 +122,14 @@ class _Greeting:
         except ValueError as e:
             raise redis.InvalidResponse(f"malformed reply: {e}") from e
         except (redis.AuthenticationError, redis.ResponseError) as e:
-            if self.disqo_endpoint.discovered:
+            if self.disqo_endpoint.discovered and not temporary(e):
                 raise redis.ConnectionError(f"this discovered address refuses the login: {e}") from e
             raise
 
     def _greet(self: Any) -> None:
-        self.send_packed_command([_HELLO + _CAPA if self.disqo_adds else _HELLO], check_health=False)
+        self.send_packed_command([_HELLO + _CAPA], check_health=False)
         reply = self._read_optional()
-        if self.disqo_adds:
-            self._read_optional()
+        self._read_optional()
         if not self.disqo_endpoint.note_hello(reply):
             raise redis.ConnectionError(
                 f"node {self.disqo_endpoint.id} is not at this discovered address; "
@@ -114,15 +140,14 @@ class _Greeting:
         try:
             return self.read_response()
         except redis.ResponseError as e:
-            if code(e) in ("DENIED", "LEAVING"):
+            if code(e) in ("DENIED", "LEAVING", "LOADING"):
                 raise
             return None
 
-    def connect_within(self: Any, seconds: float) -> None:
-        """Connect with this timeout for each step, unless the configured socket_timeout is shorter."""
+    def connect_patiently(self: Any, seconds: float) -> None:
+        """Connect with at least this timeout for each step after that of TCP."""
         usual = self.socket_timeout
-        self.socket_timeout = min(seconds, usual or seconds)
-        self.socket_connect_timeout = seconds
+        self.socket_timeout = usual and max(usual, seconds)
         self.connect()
         self.socket_timeout = usual
         self._sock.settimeout(usual)
@@ -164,11 +189,8 @@ def _checks_host(options: dict[str, Any]) -> bool:
     return str(options.get("ssl_check_hostname")).lower() not in _OFF
 
 
-def pool_for(endpoint: Endpoint, options: dict[str, Any], adds: bool = True) -> Any:
-    """Return a redis.ConnectionPool that makes such connections. options are those of redis.Redis.
-
-    adds is False for a subscription. Its program expects a ConnectionError when the node stops, and not LEAVING.
-    """
+def pool_for(endpoint: Endpoint, options: dict[str, Any]) -> Any:
+    """Return a redis.ConnectionPool that makes such connections. options are those of redis.Redis."""
     settings: dict[str, Any] = {
         **options, "host": endpoint.host, "port": endpoint.port, "retry": Retry(NoBackoff(), 0),
         # The pool counts every connection that it has ever made, also those that failed. With
@@ -183,5 +205,5 @@ def pool_for(endpoint: Endpoint, options: dict[str, Any], adds: bool = True) -> 
         pool.connection_kwargs = {**pool.connection_kwargs, "ssl_check_hostname": _checks_host(pool.connection_kwargs)}
     if endpoint.discovered and base is redis.SSLConnection:
         base = _DiscoveredTLS
-    pool.connection_class = type("Connection", (_Greeting, base), {"disqo_endpoint": endpoint, "disqo_adds": adds})
+    pool.connection_class = type("Connection", (_Greeting, base), {"disqo_endpoint": endpoint})
     return pool

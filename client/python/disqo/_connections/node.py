@@ -1,4 +1,4 @@
-"""One node, and the connections to it."""
+"""One node, and the round trips to it."""
 
 import os
 import re
@@ -8,17 +8,16 @@ import threading
 import time
 import weakref
 from collections.abc import Callable, Sequence
-from contextlib import suppress
 from typing import Any, NamedTuple
 
 import redis
 
-from ..errors import Action, Unanswered, Unreachable, action, code, own, temporary
-from .connection import Endpoint, pool_for
+from ..errors import Action, Unanswered, Unreachable, action, announces_stop, code, own, own_errors, temporary
+from .connection import LOST, Endpoint
+from .pool import ANSWER_TIME as ANSWER_TIME, Pool
 
 Command = Sequence[str | bytes | int]
 
-ANSWER_TIME = 5.0  # seconds for a reply, after what the broker may wait
 _QUIET_TIME = 1.0  # seconds without a reply, after which a node may be frozen
 KEEPALIVE_TIME = 5.0  # the most seconds between two uses of a connection that a load balancer must not close
 _STALE_TIME = KEEPALIVE_TIME + 1  # seconds without use, after which a load balancer may have dropped it silently
@@ -27,8 +26,6 @@ _IDLE_TIME_MAX = 30.0  # seconds without use, after which a connection is not ev
 _IDLE_MIN = 2  # connections that an idle worker keeps: to fetch, and to report
 
 Release = Callable[[], None]
-
-_LOST = (redis.ConnectionError, redis.TimeoutError, redis.InvalidResponse, OSError)
 
 _WORKER_COMMANDS = ("GETJOB", "WORKING", "ACKJOB", "NACK", "BURY")
 
@@ -80,7 +77,7 @@ class Kept:
             try:
                 self._connection.send_command("PING", check_health=False)
                 self._pinged = True
-            except _LOST:
+            except LOST:
                 self._drop()
 
     def _read_reply(self) -> None:
@@ -90,10 +87,10 @@ class Kept:
                 self._pinged = False
                 self._connection.read_response()
                 self._connection.note_use()
-        except _LOST:
+        except LOST:
             self._drop()
         except redis.ResponseError as e:
-            if code(e) == "LEAVING":
+            if announces_stop(e):
                 self._drop()
 
     def _drop(self) -> None:
@@ -109,7 +106,6 @@ class Node:
     """
 
     def __init__(self, endpoint: Endpoint, options: dict[str, Any]) -> None:
-        self._idle: list[Any] = []
         self.endpoint = endpoint
         self.address = f"{endpoint.host}:{endpoint.port}"
         self.avoided = False
@@ -117,15 +113,10 @@ class Node:
         self.waited = 0.0  # seconds that its last failure has cost
         self.probe_at = 0.0  # time.monotonic() when it is probed, if it is avoided
         self.probing = False
-        self._options = {"socket_timeout": ANSWER_TIME, "socket_connect_timeout": ANSWER_TIME, **options}
-        self._pool = pool_for(endpoint, {**self._options, "decode_responses": False})
-        self._heard = 0.0  # time.monotonic() of the last reply
-        self._open: weakref.WeakSet[Any] = weakref.WeakSet()
+        self.reconnect_at = 0.0  # time.monotonic() from which a refusal may cost its connections again
+        self.pool = Pool(endpoint, options)
         self._named: weakref.WeakSet[Any] = weakref.WeakSet()
         self._works = False  # whether this process has sent a command of a worker; then all its connections get a name
-
-    def __del__(self) -> None:
-        self.close()
 
     @property
     def identity(self) -> str:
@@ -135,11 +126,11 @@ class Node:
     @property
     def is_untried(self) -> bool:
         """Whether it is a discovered address that has never answered. It may be out of reach, as behind NAT."""
-        return self.endpoint.discovered and not self._heard
+        return self.endpoint.discovered and not self.pool.heard
 
     def run(self, commands: Sequence[Command], limit: float,
             kept: list[Release] | None = None, greeting_time: float | None = None,
-            asides: Sequence[Aside] = ()) -> list[Any]:
+            asides: Sequence[Aside] = (), is_last: bool = False) -> list[Any]:
         """Send commands in one round trip, and return their replies. Errors are among them.
 
         limit is how many seconds a reply may take. The error is Unreachable if no command was
@@ -148,9 +139,11 @@ class Node:
         With kept, no other command uses the connection until the function that is put into this
         list is called. With greeting_time, a new connection or a quiet node must first answer within
         so many seconds. If it does not, the commands were not sent, so another node can take them.
+        is_last says that the call can go to no other node.
         """
+        patience = greeting_time or (limit if self.avoided else None)
         try:
-            connection = self._idle_connection(limit) or self._connect(greeting_time)
+            connection = self._idle_connection(limit) or self.pool.await_connection(patience, is_last)
             return self._run_on(connection, commands, limit, kept, greeting_time, asides)
         except (redis.RedisError, UnicodeError) as e:
             if code(e) == "DENIED":  # the node's reply to any command
@@ -170,29 +163,35 @@ class Node:
             for aside in asides:
                 aside.note(self._read_before_command(connection, limit))
             self._read_all(connection, commands, replies, limit)
-            errors = [reply for reply in replies if isinstance(reply, Exception)]
-            if errors and all(action(reply) is Action.OTHER_NODE for reply in replies):
-                raise Unreachable(f"{self.address}: {replies[0]}") from replies[0]
             connection.note_use()
-            self._heard = connection.disqo_used
-            reusable = not any(code(error) == "LEAVING" for error in errors)
+            self.pool.heard = connection.disqo_used
+            reusable = not connection.has_ended and not any(map(announces_stop, replies))
         except redis.AuthenticationError:
             raise
-        except _LOST as e:
+        except LOST as e:
+            self._note_loss()
             turned_away = not replies and action(e) is Action.OTHER_NODE
             raise (Unanswered if sent and not turned_away else Unreachable)(f"{self.address}: {e}") from e
         finally:
             if not reusable:
                 connection.disconnect()
-        if kept is not None:
-            kept[:] = [Kept(connection if reusable else None, self._idle.append)]
+        refused = bool(replies) and all(action(reply) is Action.OTHER_NODE for reply in replies)
+        if kept is not None and not refused:
+            kept[:] = [Kept(connection if reusable else None, self.pool.give_back)]
         elif reusable:
-            self._idle.append(connection)
+            self.pool.give_back(connection)
+        if refused:
+            raise Unreachable(f"{self.address}: {replies[0]}") from replies[-1]
         return replies
+
+    def _note_loss(self) -> None:
+        """The idle connections have probably met the same fate, and an ADDJOB on one would be in doubt."""
+        self.pool.note_loss()
+        self.pool.close_unused(0)
 
     def _prepare(self, connection: Any, commands: Sequence[Command], limit: float, greeting_time: float | None) -> None:
         """Make sure that a quiet node answers, and that the connection of a worker has a name."""
-        if greeting_time and time.monotonic() - self._heard > _QUIET_TIME:
+        if greeting_time and time.monotonic() - self.pool.heard > _QUIET_TIME:
             self._ping(connection, greeting_time)
         if commands and commands[0][0] in _WORKER_COMMANDS:
             self._works = True
@@ -202,12 +201,12 @@ class Node:
     def _ping(self, connection: Any, limit: float) -> None:
         connection.send_command("PING", check_health=False)
         self._read_before_command(connection, limit)
-        self._heard = time.monotonic()
+        self.pool.heard = time.monotonic()
 
     def _read_before_command(self, connection: Any, limit: float) -> Any:
         """Return a reply. The error is Unreachable if the node is about to close the connection."""
         reply = self._read(connection, limit)
-        if code(reply) == "LEAVING":
+        if announces_stop(reply):
             raise Unreachable(f"{self.address}: {reply}") from reply
         return reply
 
@@ -216,7 +215,7 @@ class Node:
         try:
             for _ in commands:
                 replies.append(self._read(connection, limit))
-        except _LOST:
+        except LOST:
             rest = commands[len(replies):]
             if not replies or code(replies[-1]) != "LEAVING" or any(command[0] != "ADDJOB" for command in rest):
                 raise
@@ -251,88 +250,56 @@ class Node:
 
     def _idle_connection(self, limit: float) -> Any:
         """Return a connection that works, as far as this side can see, or None."""
-        while True:
-            try:
-                connection = self._idle.pop()
-            except IndexError:
-                return None
+        while connection := self.pool.take_idle():
             idle_time = connection.idle_time()
             stale = idle_time > _STALE_TIME
             try:
-                if connection.pid == os.getpid() and idle_time <= _IDLE_TIME_MAX and not connection.can_read(0):
+                if connection.pid == os.getpid() and idle_time <= _IDLE_TIME_MAX:
+                    if connection.can_read(0):
+                        raise redis.ConnectionError("the node has ended the connection")
                     if stale:
                         self._ping(connection, min(limit, _STALE_ANSWER_TIME))
                     return connection
-            except (*_LOST, Unreachable):
+            except (*LOST, Unreachable):
+                self.pool.note_loss()
                 if stale:
-                    self.close()  # the others have been idle for longer
+                    self.pool.close_unused(_STALE_TIME)  # the others have been idle for longer
             connection.disconnect()
+        return None
 
-    def _connect(self, greeting_time: float | None) -> Any:
-        connection = self._pool.make_connection()
-        self._open.add(connection)
+    @own_errors()
+    def subscribe(self, channel: str | bytes, greeting_time: float | None, is_last: bool) -> Any:
+        """Return a redis.client.PubSub that has subscribed to a channel. The other arguments are those of run."""
+        pubsub = redis.client.PubSub(self.pool.factory)
+        connection = self._idle_connection(ANSWER_TIME) or self.pool.await_connection(greeting_time, is_last)
         try:
-            if greeting_time:
-                connection.connect_within(greeting_time)
-            else:
-                connection.connect()
-        except redis.AuthenticationError:
-            raise
-        except _LOST as e:
-            connection.disconnect()
-            raise Unreachable(f"{self.address}: {e}") from e
-        except redis.ResponseError as e:
-            connection.disconnect()
-            if temporary(e):
-                raise Unreachable(f"{self.address}: {e}") from e
-            raise
-        self._heard = time.monotonic()
-        return connection
-
-    def subscribe(self, channel: str | bytes) -> Any:
-        """Return a redis.client.PubSub that has subscribed to a channel."""
-        pubsub = redis.Redis(connection_pool=pool_for(self.endpoint, self._options, adds=False)).pubsub()
-        try:
-            pubsub.ping()  # it takes its connection with the first command, and CLIENT is refused after SUBSCRIBE
-            self._read(pubsub.connection, ANSWER_TIME)
-            self._name(pubsub.connection, ANSWER_TIME)
+            self._name(connection, greeting_time or ANSWER_TIME)  # CLIENT is refused after SUBSCRIBE
+            pubsub.connection = connection
             pubsub.subscribe(channel)
             if pubsub.get_message(timeout=ANSWER_TIME) is None:
                 raise redis.TimeoutError("no reply to SUBSCRIBE")
-        except Unreachable:
-            pubsub.close()
-            raise
-        except _LOST as e:
-            pubsub.close()
-            raise Unreachable(f"{self.address}: {e}") from e
         except redis.ResponseError as e:
-            pubsub.close()
-            if temporary(e):
-                raise Unreachable(f"{self.address}: {e}") from e
-            raise own(e) from e
+            pubsub.connection = None
+            if announces_stop(e):
+                connection.disconnect()
+            else:
+                self.pool.give_back(connection)
+            raise Unreachable(f"{self.address}: {e}") if temporary(e) else own(e) from e
+        except Unreachable:
+            connection.disconnect()
+            raise
+        except LOST as e:
+            connection.disconnect()
+            self._note_loss()
+            raise Unreachable(f"{self.address}: {e}") from e
         return pubsub
 
-    def close_spare(self) -> None:
-        """End the connections that a worker has needed while it was busy, and has not used for a while."""
-        now = time.monotonic()
-        for connection in self._idle[:-_IDLE_MIN]:
-            if now - connection.disqo_used > _STALE_TIME:
-                with suppress(ValueError):  # another thread has just taken it
-                    self._idle.remove(connection)
-                    connection.disconnect()
-
-    def close(self) -> None:
-        """End the idle connections."""
-        with suppress(IndexError):  # other threads take connections too
-            while True:
-                self._idle.pop().disconnect()
+    def close_spare(self, keep: int = _IDLE_MIN) -> None:
+        """End the connections that have not been used for a while, such as those of a worker that was busy."""
+        self.pool.close_unused(_STALE_TIME, keep)
 
     def forget_connections(self) -> None:
-        """Leave the connections to the parent process after a fork.
-
-        They are closed here. Otherwise the broker would not see when the parent ends.
-        """
-        self._idle, self._works, self.probing = [], False, False
-        for connection in list(self._open):
-            connection.disconnect()
-        self._open.clear()
+        """Leave the connections to the parent process after a fork."""
+        self._works = False
+        self.probing = False
+        self.pool.forget_connections()

@@ -3,7 +3,6 @@
 import copy
 import logging
 import os
-import random
 import threading
 import time
 import weakref
@@ -11,9 +10,10 @@ from collections.abc import Callable, Iterable, Sequence
 from typing import Any, TypeVar
 from urllib.parse import urlsplit
 
-from ..errors import NODE_FAILURES, DisqoError, Unanswered, Unreachable, broke
+from ..errors import NODE_FAILURES, Action, DisqoError, Unanswered, Unreachable, action, broke, code
 from .connection import Endpoint
 from .node import ANSWER_TIME, Aside, Command, Node, Release
+from .pauses import jitter
 from .ranks import Ranks
 
 log = logging.getLogger("disqo")
@@ -21,9 +21,11 @@ log = logging.getLogger("disqo")
 DEFAULT_PORT = 7711
 
 _FIRST_PAUSE = 0.1  # seconds until a node is probed after its first failure
-_LONGEST_PAUSE = 5.0  # the same after many
-_NEWS_AGAIN = 8  # after so many failures in a row, there is another line in the log
-_GREETING_TIME = 1.5  # seconds for each step of connecting, if another node could take the command
+_LONGEST_PAUSE = 2.0  # the same after many
+_STALL_PAUSE_MAX = 3.0  # seconds that are added if the node has kept a call waiting
+_MANY_FAILURES = 16  # after so many in a row, there is another line in the log, and new connections are made
+_RECONNECT_AGAIN = 1.0  # seconds between two new connections to an address whose node says LEAVING
+_GREETING_TIME = 1.5  # seconds for which a call waits for a new connection, if another node could take the command
 _PROBE_WAIT = 0.1  # seconds for which a call waits for the probes that it has started
 _LIST_AGAIN = 10.0  # nodes are added and replaced while a client runs
 
@@ -60,6 +62,7 @@ class Nodes:
             places.append((parts.hostname or "127.0.0.1", parts.port or DEFAULT_PORT))
         self._hosts = [host for host, _ in places]
         self._list = [Node(Endpoint(*place), options) for place in dict.fromkeys(places)]
+        self._has_one_address = len(self._list) == 1
         _all.add(self)
 
     def first(self, ask: Callable[[Node], T], repeat: bool = True, skip: int = 0) -> T:
@@ -93,6 +96,24 @@ class Nodes:
                 if not isinstance(error, Unanswered):  # the caller must learn that the command may have run
                     error = e
             one_works = one_works or not node.avoided
+
+    def run_anywhere(self, commands: Sequence[Command], limit: float, repeat: bool = True) -> list[Any]:
+        """Run commands as first and run do. If a full node refuses them all, they go to the next one."""
+        refused: list[Any] = []
+
+        def ask(node: Node) -> list[Any]:
+            replies = self.run(node, commands, limit, repeat=repeat)
+            if replies and all(action(reply) is Action.PASS_FULL_NODE for reply in replies):
+                refused[:] = replies
+                raise Unreachable(f"{node.address}: {replies[0]}")
+            return replies
+
+        try:
+            return self.first(ask, repeat)
+        except Unreachable:
+            if not refused:
+                raise
+            return refused
 
     def each(self, ask: Callable[[Node], T]) -> list[T | None]:
         """Return what ask returns for each working node, and None for each other. It is an error if none answers."""
@@ -133,18 +154,24 @@ class Nodes:
     def _close_others(self) -> None:
         """With spread, end the idle connections to all nodes but the preferred one.
 
-        That is repeated from time to time, because a connection may have been in use, or have held a job.
+        That is repeated from time to time, because a connection may have been in use, or have held a job. It then
+        spares those that calls still need. So it does after a failure, when the preferred node may change often.
         """
         if not self._ranks:
             return
         preferred, *others = self._in_order()
         now = time.monotonic()
-        if preferred is self._preferred and now < self._tidy_at:
+        has_moved = preferred is not self._preferred
+        if not has_moved and now < self._tidy_at:
             return
         self._preferred = preferred
         self._tidy_at = now + _LIST_AGAIN
+        is_calm = all(node.probe_at + _LIST_AGAIN < now for node in self._list if node.probe_at)
         for node in others:
-            node.close()
+            if has_moved and is_calm:
+                node.pool.close()
+            else:
+                node.close_spare(keep=0)
 
     def run(self, node: Node, commands: Sequence[Command], limit: float,
             kept: list[Release] | None = None, repeat: bool = True,
@@ -154,28 +181,53 @@ class Nodes:
         A configured address may be a load balancer. So if its connection breaks or its node is leaving, it gets a
         second one at once.
         """
-        second_chance = not node.endpoint.discovered
+        second_chance = not node.endpoint.discovered and not node.pool.failure
+        reconnected = False
         unanswered: Unanswered | None = None
         asides = [*self._discovery(node), *asides]
         while True:
             start = time.monotonic()
             try:
-                replies = node.run(commands, limit, kept, self._greeting_time(node, limit), asides)
+                replies = node.run(commands, limit, kept, self._greeting_time(node, limit), asides, self._is_last(node))
             except NODE_FAILURES as e:
                 self._learn(node)
                 if isinstance(e, Unanswered):
                     unanswered = e
                     on_lost_reply(e)
-                if not (second_chance and broke(e)):
-                    self.avoid(node, e, 0 if broke(e) else time.monotonic() - start)
+                if reconnected or not second_chance or not (broke(e) or self._leaves_node_behind(node, e)):
+                    self.avoid(node, e, 0 if broke(e) else max(time.monotonic() - start, node.pool.wasted))
                     raise unanswered or e
-                node.close()
+                node.pool.close_unused(0)
                 if unanswered and not repeat:
                     raise
-                second_chance = False
+                reconnected = True
             else:
+                if reconnected:
+                    node.reconnect_at = 0.0  # other connections may still lead to the node that is leaving
                 self._answered(node)
                 return replies
+
+    def _leaves_node_behind(self, node: Node, error: DisqoError) -> bool:
+        """Whether a refusal is worth a new connection, because the only address may lead to further nodes."""
+        now = time.monotonic()
+        with self._lock:
+            is_due = self._has_one_address and code(error.__cause__) == "LEAVING" and node.reconnect_at <= now
+            if is_due:
+                node.reconnect_at = now + _RECONNECT_AGAIN
+            return is_due
+
+    def subscribe(self, node: Node, channel: str | bytes) -> Any:
+        """Subscribe as Node.subscribe does, and note if the node fails."""
+        start = time.monotonic()
+        try:
+            return node.subscribe(channel, self._greeting_time(node, ANSWER_TIME), self._is_last(node))
+        except Unreachable as e:
+            self.avoid(node, e, time.monotonic() - start)
+            raise
+
+    def _is_last(self, node: Node) -> bool:
+        """Whether a call must wait for a node's next attempt to connect, because the others would turn it away too."""
+        return bool(node.pool.failure) and all(n.pool.pause_left for n in self._list if n is not node)
 
     def _discovery(self, node: Node) -> list[Aside]:
         """From time to time, return a HELLO that asks a node for the others."""
@@ -193,17 +245,19 @@ class Nodes:
 
     def avoid(self, node: Node, error: Exception, waited: float = 0) -> None:
         """Note that a node has failed, after so many seconds of waiting for it."""
-        node.close()
         now = time.monotonic()
         with self._lock:
             node.waited = waited
             self._list = sorted(self._list, key=lambda n: n is node)
             if node.avoided and node.probe_at > now:
                 return  # another call has noted it
-            news = node.failures % _NEWS_AGAIN == 0
-            pause = min(_FIRST_PAUSE * 2 ** min(node.failures, 10) + waited, _LONGEST_PAUSE)
-            node.avoided, node.probe_at = True, now + pause * random.uniform(0.5, 1.5)
+            news = node.failures % _MANY_FAILURES == 0
+            pause = min(_FIRST_PAUSE * 2 ** min(node.failures, 10), _LONGEST_PAUSE) + min(waited, _STALL_PAUSE_MAX)
+            node.avoided = True
+            node.probe_at = now + jitter(pause)
             node.failures += 1
+            if news and node.failures > 1 and not node.endpoint.discovered:
+                node.pool.close_unused(0)  # a load balancer may give the next connection another node
         if news:  # the copy has no traceback, which would look like a failure of the program
             log.warning("a node does not answer; it is avoided until it does: %s", error, exc_info=copy.copy(error))
 
@@ -248,7 +302,7 @@ class Nodes:
         finally:
             node.probing = False
             if self._closed:
-                node.close()
+                node.pool.close()
 
     def _answered(self, node: Node) -> None:
         """Note that a node works."""
@@ -277,7 +331,7 @@ class Nodes:
                     nodes.append(node)
                     new.pop((at.host, at.port), None)
                 else:
-                    node.close()
+                    node.pool.close()
             for (host, port), id in new.items():
                 names = list(dict.fromkeys([*self._hosts, host]))
                 nodes.append(Node(Endpoint(host, port, discovered=True, id=id, names=names), self._options))
@@ -289,7 +343,7 @@ class Nodes:
         with self._lock:
             self._closed = True
             for node in self._list:
-                node.close()
+                node.pool.close()
 
     def notice_fork(self) -> None:
         """Make the nodes usable in a child process. Each call checks this, because a fork from C runs no hooks."""

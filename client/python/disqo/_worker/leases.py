@@ -161,7 +161,7 @@ class Leases:
             reply = self._client._tell(str(name), [target], *words)[0]
             if not isinstance(reply, Exception):
                 return bool(reply)
-            refused = action(reply) in (Action.GIVE_UP, Action.OTHER_NODE_IF_ACCEPTED)
+            refused = action(reply) in (Action.GIVE_UP, Action.PASS_FULL_NODE)
             final = not temporary(reply) or time.monotonic() + wait > until or self._last_attempt.is_set()
             if words[:1] == ["RESULT"] and refused:
                 drop_result(job, reply)
