@@ -1,8 +1,9 @@
 import type { Socket } from 'node:net';
 
 import { DisqoError, RefusedError, UnansweredError, UnreachableError } from './errors';
+import { announcesStop } from './problems';
 import { Reader, Reply, Word, Writer } from './resp';
-import { now } from './time';
+import { ANSWER_MS, now } from './time';
 
 const CALLS_MAX = 1 << 20; // that wait for their replies
 const IDLE_MAX_MS = 30_000; // so a client that is no longer used closes its connections, before a gateway forgets them
@@ -12,8 +13,8 @@ const BLOCKED_MS = 250; // if a timer is so late, the event loop was blocked
 /** How a connection begins. No other command is sent before the greeting has succeeded. */
 export interface Greeting {
   commands: Word[][];
-  /** For connecting, the TLS handshake and the replies together. */
-  limitMs: number;
+  /** Returns for how long a call that comes now waits for the greeting at most. */
+  patienceMs(): number;
   /** Gets the replies so far, including errors. It throws a DisqoError if the connection must not be used. */
   check(replies: Reply[]): void;
 }
@@ -29,27 +30,34 @@ interface Call {
 /**
  * One socket, on which the commands of one turn of the event loop share a write. Any failure closes it for good, and rejects each call
  * with an error that says whether its command was sent. It keeps the process alive only while a call waits.
+ *
+ * It takes calls before it has connected. If they give up, it still goes on, so that the next calls do not need another handshake.
  */
 export class Connection {
   /** Resolves when the greeting has succeeded, or with the error that came first. */
-  readonly greeted: Promise<DisqoError | undefined>;
-  /** Resolves when the connection has ended. */
-  readonly closed: Promise<void>;
+  readonly greeted: Promise<Error | undefined>;
+  /** Resolves when the connection has ended, with whether it broke or timed out. */
+  readonly closed: Promise<boolean>;
 
-  private state: 'greeting' | 'ready' | 'closed' = 'greeting';
+  private state: 'waiting' | 'greeting' | 'ready' | 'closed' = 'waiting';
+  private socket?: Socket; // unless it is waiting
+  private failure?: unknown; // for the calls that come after its end
+  private broke = false;
   private retired = false; // it closes after the last reply
   private stopping?: RefusedError; // with which the node has announced its stop
   private readonly writer = new Writer();
   private readonly reader = new Reader((reply) => this.receive(reply));
   private readonly greetingReplies: Reply[] = [];
-  private endGreeting!: (error?: DisqoError) => void;
-  private endConnection!: () => void;
+  private endGreeting!: (error?: Error) => void;
+  private endConnection!: (broke: boolean) => void;
 
   // The calls form a list, in which those that were sent come first.
   private first?: Call;
   private last?: Call;
   private sent = 0;
   private unsent = 0;
+  private patienceMs = 0; // of the calls that wait for the greeting
+  private patientSince = 0;
 
   private since = now(); // the last reply, or the write that ended a silence
   private usedAt = now(); // the last write or reply; unlike `since`, a blocked event loop does not move it
@@ -58,11 +66,29 @@ export class Connection {
   private timerAt = Infinity;
   private extended = false; // the present deadline, because of a blocked event loop
 
-  /** @param socket It may still be connecting. */
-  constructor(private readonly socket: Socket, private readonly address: string, private readonly greeting: Greeting) {
+  constructor(private readonly address: string, private readonly greeting: Greeting) {
     this.greeted = new Promise((resolve) => { this.endGreeting = resolve; });
     this.closed = new Promise((resolve) => { this.endConnection = resolve; });
-    socket.unref();
+  }
+
+  /** Begins to connect, unless it has ended. */
+  start(connect: () => Socket): void {
+    if (this.state !== 'waiting') {
+      return;
+    }
+    try {
+      this.socket = connect();
+    } catch (error) { // for a wrong option of TLS
+      this.abort(error);
+      return;
+    }
+    const { socket, greeting } = this;
+    this.state = 'greeting';
+    this.since = now();
+    this.timer?.unref();
+    if (!this.first) {
+      socket.unref();
+    }
     socket.setNoDelay(true);
     socket.on('data', (chunk: Buffer) => this.read(chunk));
     socket.on('error', (error: NodeJS.ErrnoException) => this.fail('CONNECTION', error.message || String(error.code), error));
@@ -80,11 +106,21 @@ export class Connection {
     return this.state !== 'closed' && !this.retired && !this.mayBeForgotten();
   }
 
-  /** Sends a command. Its time limit begins when the commands before it have been answered. */
-  send(words: readonly Word[], limitMs: number): Promise<Reply> {
+  /** Reports whether the greeting has succeeded, and the connection has not ended since. */
+  get isReady(): boolean {
+    return this.state === 'ready';
+  }
+
+  /** Reports whether the client has retired it. Its end then says nothing about the node. */
+  get isUnwanted(): boolean {
+    return this.retired && !this.broke;
+  }
+
+  /** Sends a command. Its time limit begins when the commands before it have been answered. One in the background keeps no process alive. */
+  send(words: readonly Word[], limitMs: number, inBackground = false): Promise<Reply> {
     return new Promise((resolve, reject) => {
       if (this.state === 'closed') {
-        throw new UnreachableError('CONNECTION', `${this.address}: the connection was closed`);
+        throw this.failure;
       }
       if (this.sent + this.unsent >= CALLS_MAX) {
         throw new DisqoError('BACKLOG', `${CALLS_MAX} calls are waiting for ${this.address}: await some before you make more`);
@@ -95,20 +131,45 @@ export class Connection {
         this.last.next = call;
       } else {
         this.first = call;
-        this.socket.ref();
       }
       this.last = call;
-      if (this.unsent++ === 0 && this.state === 'ready') {
+      if (!inBackground) {
+        this.socket?.ref();
+      }
+      if (this.unsent++ > 0) {
+        return;
+      }
+      if (this.state === 'ready') {
         this.planFlush();
+      } else {
+        this.patienceMs = Math.min(limitMs, this.greeting.patienceMs());
+        this.renewPatience();
+        this.watch();
       }
     });
+  }
+
+  /** Lets the calls begin their wait for the greeting anew. */
+  renewPatience(): void {
+    this.patientSince = now();
+  }
+
+  /** Rejects its calls with this error. The connection stays only if it is in the middle of connecting. */
+  cancel(error: unknown): void {
+    if (this.state !== 'greeting' || this.retired) {
+      this.retired = true;
+      this.abort(error);
+      return;
+    }
+    this.rejectCalls(() => error);
+    this.socket?.unref();
   }
 
   /** Closes the connection as soon as no call waits. */
   retire(): void {
     this.retired = true;
     if (!this.first) {
-      this.fail('CONNECTION', 'the connection was closed');
+      this.abort(new UnreachableError('CONNECTION', `${this.address}: the connection was closed`));
     }
   }
 
@@ -152,11 +213,11 @@ export class Connection {
 
   private write(writer: Writer): void {
     this.markUsed();
-    this.socket.cork();
+    this.socket?.cork();
     for (const part of writer.take()) {
-      this.socket.write(part);
+      this.socket?.write(part);
     }
-    this.socket.uncork();
+    this.socket?.uncork();
   }
 
   private read(chunk: Buffer): void {
@@ -181,11 +242,9 @@ export class Connection {
       this.receiveGreeting(reply);
       return;
     }
-    if (reply instanceof RefusedError && reply.code === 'LEAVING') {
-      this.retired = true; // behind a load balancer, the next connection may reach another node
-      if (reply.message.includes('This node is stopping')) {
-        this.stopping = reply;
-      }
+    if (announcesStop(reply)) {
+      this.retired = true;
+      this.stopping = reply as RefusedError;
     }
     const call = this.first;
     if (!call || this.sent === 0) {
@@ -201,7 +260,7 @@ export class Connection {
     }
     if (!this.first) {
       this.last = undefined;
-      this.socket.unref();
+      this.socket?.unref();
       if (this.retired) {
         this.retire();
       }
@@ -225,10 +284,14 @@ export class Connection {
   }
 
   private deadline(): number {
-    if (this.state === 'greeting') {
-      return this.since + this.greeting.limitMs;
+    if (this.state !== 'ready') {
+      return Math.min(this.first ? this.patientSince + this.patienceMs : Infinity, this.greetingDeadline());
     }
     return this.since + (this.first && this.sent > 0 ? this.first.limitMs : IDLE_MAX_MS);
+  }
+
+  private greetingDeadline(): number {
+    return this.state === 'greeting' ? this.since + ANSWER_MS : Infinity;
   }
 
   /** Makes sure that the timer fires by the deadline. A timer that fires early sets itself again, which is cheaper than one for each call. */
@@ -238,7 +301,10 @@ export class Connection {
       clearTimeout(this.timer);
       this.timerAt = deadline;
       // If the event loop was blocked, timers run before the replies that have arrived meanwhile are read.
-      this.timer = setTimeout(() => setImmediate(() => this.expire(deadline)), Math.max(1, deadline - now())).unref();
+      this.timer = setTimeout(() => setImmediate(() => this.expire(deadline)), Math.max(1, deadline - now()));
+      if (this.socket) { // otherwise only the timer keeps the process alive for the calls
+        this.timer.unref();
+      }
     }
   }
 
@@ -247,19 +313,24 @@ export class Connection {
     if (now() - due > BLOCKED_MS && !this.extended) { // this process may have held up the greeting or a long write
       this.extended = true;
       this.since = now();
+      this.renewPatience();
     }
     const flushPlanned = this.state === 'ready' && this.sent === 0 && this.unsent > 0;
     if (this.deadline() <= due && !flushPlanned) {
-      this.fail('TIMEOUT', 'no reply came in time');
-    } else {
-      this.watch();
+      if (this.state === 'ready' || this.greetingDeadline() <= due) {
+        this.fail('TIMEOUT', 'no reply came in time');
+      } else {
+        this.cancel(new UnreachableError('TIMEOUT', `${this.address}: no connection was made in time`));
+      }
     }
+    this.watch();
   }
 
   private fail(code: string, problem: string, cause?: unknown): void {
     if (this.state === 'closed') {
       return;
     }
+    this.broke = true;
     const options = cause === undefined ? undefined : { cause };
     const unsent = new UnreachableError(code, `${this.address}: ${problem}`, options);
     const unanswered = new UnansweredError(code, `${this.address}: ${problem}, so the command may have been executed`, options);
@@ -277,7 +348,14 @@ export class Connection {
     }
     this.state = 'closed';
     clearTimeout(this.timer);
-    this.socket.destroy();
+    this.socket?.destroy();
+    this.failure = errorOf(undefined, false);
+    this.endGreeting(this.failure as Error); // before the calls go on, so that they find the pause
+    this.endConnection(this.broke);
+    this.rejectCalls(errorOf);
+  }
+
+  private rejectCalls(errorOf: (call: Call, wasSent: boolean) => unknown): void {
     this.writer.take();
     for (let call = this.first; call; call = call.next) {
       call.reject(errorOf(call, this.sent-- > 0));
@@ -286,7 +364,5 @@ export class Connection {
     this.last = undefined;
     this.sent = 0;
     this.unsent = 0;
-    this.endGreeting(errorOf(undefined, false) as DisqoError);
-    this.endConnection();
   }
 }

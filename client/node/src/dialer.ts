@@ -64,8 +64,8 @@ export class Dialer {
     this.commands.push(['HELLO'], ['CLIENT', 'CAPA', 'leaving'], ['CLIENT', 'SETNAME', name.replace(/[^!-~]/g, '_')]);
   }
 
-  /** Begins to connect. `onHello` gets the reply to HELLO if the right node has answered. */
-  dial(address: Address, limitMs: number, onHello: (hello: Reply[]) => void): Connection {
+  /** Returns a connection that has yet to be started. `onHello` gets the reply to HELLO if the right node has answered. */
+  prepare(address: Address, patienceMs: () => number, onHello: (hello: Reply[]) => void): Connection {
     if (this.closed) {
       throw closedError();
     }
@@ -78,7 +78,7 @@ export class Dialer {
         onHello(listOf(replies[index]));
       }
     };
-    const connection = new Connection(this.connect(address), formatAddress(address), { commands: this.commands, limitMs, check });
+    const connection = new Connection(formatAddress(address), { commands: this.commands, patienceMs, check });
     this.open.add(connection);
     void connection.closed.then(() => this.open.delete(connection));
     return connection;
@@ -93,7 +93,7 @@ export class Dialer {
   }
 
   /** Throws if the reply to AUTH or HELLO rules the connection out. Only a configured address can refuse a login for good. */
-  private checkReply(address: Address, reply: Reply, isHello: boolean): void {
+  checkReply(address: Address, reply: Reply, isHello: boolean): void {
     const unreachable = (problem: string): Error => new UnreachableError('CONNECTION', `${formatAddress(address)}: ${problem}`);
     if (reply instanceof RefusedError) {
       if (address.id || classify(reply) !== 'final') {
@@ -108,7 +108,7 @@ export class Dialer {
     }
   }
 
-  private connect({ host, port, id }: Address): net.Socket {
+  connect({ host, port, id }: Address): net.Socket {
     if (!this.tls) {
       return net.connect({ host, port });
     }

@@ -1,7 +1,7 @@
 import { DisqoError, RefusedError } from './errors';
 import type { Node } from './node';
 import type { Nodes } from './nodes';
-import { classify, hasCode, inDoubt } from './problems';
+import { announcesStop, classify, hasCode, inDoubt } from './problems';
 import { ANSWER_MS, FIRST_PAUSE_MS, now, pause } from './time';
 
 /** Sends a command to one node. */
@@ -13,8 +13,6 @@ export interface Policy {
   repeat: 'never' | 'lost' | 'always';
   /** For how long a node that is healthy but busy is asked again. The default is to ask each node once. */
   patienceMs?: number;
-  /** Whether a full node makes it ask the others. */
-  passesFull?: boolean;
   /** The node to ask first. */
   first?: Node;
 }
@@ -77,8 +75,7 @@ class Route {
   failed(error: unknown): number {
     const node = this.order[this.index];
     const problem = classify(error);
-    const isFinal = problem === 'final' || (problem === 'full' && !this.policy.passesFull);
-    if (isFinal) {
+    if (problem === 'final') {
       if (error instanceof RefusedError) {
         this.nodes.answered(node);
       }
@@ -112,7 +109,7 @@ class Route {
       return false;
     }
     if (error.code === 'LEAVING') {
-      return this.nodes.configuredCount === 1;
+      return this.nodes.configuredCount === 1 && (announcesStop(error) || node.reconnect(this.attemptBegan));
     }
     return error.code === 'CONNECTION' && this.wasHealthy;
   }

@@ -27,7 +27,7 @@ export class Fetcher {
   async fetch(free: number, stop: AbortSignal): Promise<Delivery[]> {
     const most = this.hasPreference ? Math.max(1, GROWTH * this.lastCount) : JOBS_MAX;
     const commands = this.commands(WAITING, Math.min(free, most, JOBS_MAX));
-    const jobs = await failover(this.nodes, { repeat: 'always', passesFull: true }, (node) => {
+    const jobs = await failover(this.nodes, { repeat: 'always' }, (node) => {
       stop.throwIfAborted();
       return this.fetchAt(node, node.borrow(), commands);
     });

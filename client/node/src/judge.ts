@@ -197,7 +197,7 @@ export class Judge {
 
   /** Returns the fields of SHOW FULL, or undefined if no node has the job. It notes the job's MAXTRIES. LOCAL does not wait for other nodes. */
   private async askAbout(job: Delivery): Promise<Fields | undefined> {
-    const policy = { repeat: 'lost', passesFull: true, first: job.node } as const;
+    const policy = { repeat: 'lost', first: job.node } as const;
     try {
       const reply = await failover(this.client.nodes, policy, (node) => node.send('report', job.queue, ['SHOW', job.id, 'FULL', 'LOCAL']));
       // Behind a load balancer, the client cannot choose a node that has the job.

@@ -98,7 +98,7 @@ export class Lease {
     const shareMs = (this.lengthMs ?? USUAL_LEASE_MS) / RENEWALS;
     const limitMs = mayBeShort ? SECOND_MS : Math.min(Math.max(shareMs, SECOND_MS), ANSWER_MS);
     try {
-      const policy = { repeat: 'always', passesFull: true, first: this.job.node } as const;
+      const policy = { repeat: 'always', first: this.job.node } as const;
       const lengthMs = await failover(this.nodes, policy, (node) => this.renewAt(node, limitMs));
       if (lengthMs === 0) {
         this.lose();

@@ -1,13 +1,17 @@
 import type { Connection } from './connection';
 import { Address, Dialer, formatAddress } from './dialer';
+import { RefusedError } from './errors';
+import { listOf } from './fields';
+import { Gate } from './gate';
 import type { Reply, Word } from './resp';
-import { ANSWER_MS, FIRST_PAUSE_MS, jitter, now } from './time';
+import { ANSWER_MS, FIRST_PAUSE_MS, jitter, LONGEST_PAUSE_MS, now } from './time';
 
 const LANES = 8; // connections for each purpose, over which the queues are spread
-const SPARES_MAX = 64; // idle connections for commands that block
+const SPARES_MAX = 512; // idle connections for commands that block; more than all waits and reports use at once
 const HURRIED_MS = 1000; // for the greeting of a node that may be frozen, if another one can be tried
-const AVOID_MAX_MS = 10_000;
 const STALL_FACTOR = 3; // a node that has stalled a call is avoided for so many times as long
+const AVOID_MAX_MS = 5000; // so a client is back soon after a fault
+const RECONNECT_AGAIN_MS = 1000; // see `reconnect`
 
 /** Replies come in order, so commands of different purposes use different connections. */
 export type Purpose = 'add' | 'renew' | 'save' | 'report' | 'other';
@@ -26,6 +30,8 @@ export class Node {
 
   private lanes: Record<Purpose, Connection[]> = { add: [], renew: [], save: [], report: [], other: [] };
   private spares: Connection[] = [];
+  private readonly gate = new Gate(() => this.dialer.connect(this.address));
+  private reconnectedAt = -Infinity;
 
   constructor(readonly address: Address, private readonly dialer: Dialer, private readonly onHello: (hello: Reply[]) => void) {
     this.name = formatAddress(address);
@@ -41,7 +47,7 @@ export class Node {
     const index = laneOf(queue);
     if (!lanes[index]?.usable) {
       lanes[index]?.retire();
-      lanes[index] = this.dial(limitMs);
+      lanes[index] = this.borrow();
     }
     return lanes[index].send(words, limitMs);
   }
@@ -54,7 +60,9 @@ export class Node {
       }
       spare.retire();
     }
-    return this.dial(ANSWER_MS);
+    const connection = this.dialer.prepare(this.address, () => this.patienceMs(), this.onHello);
+    this.gate.admit(connection, !this.hasAlternative);
+    return connection;
   }
 
   giveBack(connection: Connection): void {
@@ -65,33 +73,60 @@ export class Node {
     }
   }
 
-  /** Greets the node on a new connection, and reports whether it has answered. That does not keep the process alive. */
+  /** Greets the node, on an open connection if there is one, and reports whether it has answered. That does not keep the process alive. */
   async probe(): Promise<boolean> {
-    const connection = this.dialer.dial(this.address, ANSWER_MS, this.onHello);
-    const error = await connection.greeted;
-    connection.retire();
-    return !error;
+    const lane = Object.values(this.lanes).flat().find((connection) => connection.isReady && connection.usable);
+    if (lane) {
+      return this.greet(lane);
+    }
+    const connection = this.borrow();
+    if (!connection.isReady) {
+      this.giveBack(connection); // calls share the attempt
+      return !await connection.greeted;
+    }
+    const answers = await this.greet(connection);
+    this.giveBack(connection);
+    return answers;
   }
 
   /** Records a failure, which has stalled its call for a time. */
   avoid(stalledMs: number): void {
-    const pauseMs = jitter(Math.min(FIRST_PAUSE_MS * 2 ** this.failures, AVOID_MAX_MS));
+    const pauseMs = Math.max(Math.min(FIRST_PAUSE_MS * 2 ** this.failures, LONGEST_PAUSE_MS), STALL_FACTOR * stalledMs);
     this.failures++;
     this.health = 'avoided';
-    this.greetAt = now() + Math.max(pauseMs, STALL_FACTOR * Math.min(stalledMs, AVOID_MAX_MS));
-    this.disconnect();
+    this.greetAt = now() + jitter(Math.min(pauseMs, AVOID_MAX_MS));
   }
 
-  /** Makes later commands use new connections, and so wait for a greeting. */
+  /**
+   * Replaces the connections after a refusal, because a load balancer may give the next ones another node. That happens at most once a
+   * second. It reports whether a command that was sent at this time would now get a new connection.
+   */
+  reconnect(sentAt: number): boolean {
+    if (now() - this.reconnectedAt >= RECONNECT_AGAIN_MS) {
+      this.reconnectedAt = now();
+      this.disconnect();
+    }
+    return sentAt <= this.reconnectedAt;
+  }
+
+  /** Makes later commands use new connections, and so wait for a greeting. Those that are still connecting stay. */
   disconnect(): void {
-    [...Object.values(this.lanes), this.spares].flat().forEach((connection) => connection.retire());
-    this.lanes = { add: [], renew: [], save: [], report: [], other: [] };
-    this.spares = [];
+    [...Object.values(this.lanes), this.spares].flat().filter((connection) => connection.isReady).forEach((connection) => connection.retire());
   }
 
-  private dial(limitMs: number): Connection {
-    const hurried = this.hasAlternative && this.health !== 'healthy';
-    return this.dialer.dial(this.address, Math.min(limitMs, hurried ? HURRIED_MS : ANSWER_MS), this.onHello);
+  private async greet(connection: Connection): Promise<boolean> {
+    try {
+      const reply = await connection.send(['HELLO'], ANSWER_MS, true).catch((error) => (error instanceof RefusedError ? error : Promise.reject(error)));
+      this.dialer.checkReply(this.address, reply, true);
+      this.onHello(listOf(reply));
+      return true;
+    } catch {
+      return false;
+    }
+  }
+
+  private patienceMs(): number {
+    return this.hasAlternative && this.health !== 'healthy' ? HURRIED_MS : ANSWER_MS;
   }
 }
 

@@ -1,4 +1,5 @@
 import { Address, Dialer, formatAddress, Login } from './dialer';
+import { UnansweredError } from './errors';
 import { listOf } from './fields';
 import type { Log } from './log';
 import { Node } from './node';
@@ -8,7 +9,7 @@ import { now, within } from './time';
 
 const LIST_AGAIN_MS = 10_000; // nodes are added and replaced while a client runs
 const NODES_MAX = 1000;
-const NEWS_AGAIN = 8; // after so many failures in a row, the user hears of a node again
+const MANY_FAILURES = 16; // after so many in a row, the user hears of a node again, and new connections are made
 const FIRST_LIST_MS = 1000; // with spread, for which the first calls wait for the list
 const FIRST_PROBE_MS = 100; // and then for the best node, which may be unreachable
 
@@ -95,11 +96,17 @@ export class Nodes {
   /** Avoids a node, and moves it to the end of the list. */
   lost(node: Node, error: Error, stalledMs: number): void {
     const alreadyNoted = node.health === 'avoided' && node.greetAt > now();
+    if (error instanceof UnansweredError) { // its other connections have probably met the same fate
+      node.disconnect();
+    }
     if (alreadyNoted || !this.list.includes(node)) {
       return;
     }
-    if (node.failures % NEWS_AGAIN === 0) {
+    if (node.failures % MANY_FAILURES === 0) {
       this.log.warn(`a node does not answer: ${error.message}`);
+      if (node.failures > 0 && node.configured) { // a load balancer may give the next connection another node
+        node.disconnect();
+      }
     }
     node.avoid(stalledMs);
     this.list = [...this.list.filter((other) => other !== node), node];

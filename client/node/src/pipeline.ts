@@ -6,7 +6,7 @@ import type { Reply, Word } from './resp';
 import { ANSWER_MS } from './time';
 import { settleAlone } from './waiting';
 
-const POLICY: Policy = { repeat: 'always', passesFull: true };
+const POLICY: Policy = { repeat: 'always' };
 const WHOLE_MS = 15_000; // for a pipeline at all nodes together, because the time limits of its commands add up
 
 /** A reply, or the reason why there is none. */

@@ -28,6 +28,11 @@ export function classify(error: unknown): Problem {
   return error instanceof UnansweredError ? 'unanswered' : 'final';
 }
 
+/** Reports whether a node closes the connection after this reply. After any other LEAVING, it keeps it. */
+export function announcesStop(reply: unknown): boolean {
+  return reply instanceof RefusedError && reply.code === 'LEAVING' && reply.message.includes('This node is stopping');
+}
+
 export function hasCode(error: unknown, ...codes: string[]): boolean {
   return error instanceof DisqoError && codes.includes(error.code);
 }

@@ -52,11 +52,12 @@ export class Producer {
     }
     const words = ['ADDJOB', queue, body, ...(options === NO_OPTIONS ? USUAL_WORDS : wordsOf(options, ttlOf(settings)))];
     const limitMs = timeoutMsOf(options) + ANSWER_MS;
-    const policy = { repeat: isRepeatable(options) ? 'always' : 'never', patienceMs: ANSWER_MS, passesFull: options.followUp } as const;
+    const { followUp } = options;
+    const policy = { repeat: isRepeatable(options) ? 'always' : 'never', patienceMs: ANSWER_MS } as const;
     try {
       return String(await failover(this.nodes, policy, (node) => node.send('add', queue, words, limitMs)));
     } catch (error) {
-      if (policy.passesFull && lacksRoom(error)) {
+      if (followUp && lacksRoom(error)) {
         refusedFollowUps.add(error as Error);
       }
       throw error;

@@ -95,7 +95,7 @@ export class Reporter {
   /** Tries each node once. It returns an error only if a repetition may help. */
   private async send(job: Delivery, report: Report, sent?: Promise<Reply>): Promise<unknown> {
     try {
-      const policy = { repeat: 'always', passesFull: true, first: job.node } as const;
+      const policy = { repeat: 'always', first: job.node } as const;
       const changed = await failover(this.nodes, policy, (node) => {
         const reply = sent ?? node.send('report', job.queue, wordsOf(job, report));
         sent = undefined;

@@ -3,9 +3,9 @@ import { performance } from 'node:perf_hooks';
 
 /** How long a node has for a reply, after what the command itself may wait. */
 export const ANSWER_MS = 5000;
-/** The first and the longest pause between repetitions. */
+/** The first and the longest pause between repetitions. The latter adds to the time that a cluster needs to recover from a fault. */
 export const FIRST_PAUSE_MS = 100;
-export const LONGEST_PAUSE_MS = 5000;
+export const LONGEST_PAUSE_MS = 2000;
 /** The broker's default TTL, in seconds. */
 export const USUAL_TTL = 86_400;
 

@@ -7,14 +7,14 @@ import type { Node } from './node';
 import type { Nodes } from './nodes';
 import { classify, closedError } from './problems';
 import type { Reply, Word } from './resp';
-import { ANSWER_MS, FIRST_PAUSE_MS, LONGEST_PAUSE_MS, pause } from './time';
+import { ANSWER_MS, FIRST_PAUSE_MS, jitter, LONGEST_PAUSE_MS, pause } from './time';
 
 const WAIT_MS = 5000; // of one WAITJOB; a frozen node is noticed only after it
 const CONNECTIONS_MAX = 256; // for waits; further waits take turns with these
 const GLANCE_MS = 1; // enough for a node that has a copy of the job
 const GLANCE_COUNT = 50; // jobs in one round trip, and unfinished ones after which `outcomes` asks no further
 const LOOKUP_MS = 100; // for a node that has to ask the others
-const POLICY: Policy = { repeat: 'always', passesFull: true };
+const POLICY: Policy = { repeat: 'always' };
 
 type Status = Outcome['status'];
 
@@ -80,7 +80,7 @@ export class Waiting {
         if (classify(error) === 'final') {
           throw error;
         }
-        await pause(pauseMs, signal);
+        await pause(jitter(pauseMs), signal);
         pauseMs = Math.min(2 * pauseMs, LONGEST_PAUSE_MS);
       }
     }
@@ -151,7 +151,7 @@ export async function settleAlone(node: Node, commands: Word[][], limitMs: numbe
     throw aborted();
   }
   const connection = node.borrow();
-  const abort = (): void => connection.abort(aborted());
+  const abort = (): void => connection.cancel(aborted());
   signal?.addEventListener('abort', abort);
   const results = await Promise.allSettled(commands.map((words) => connection.send(words, limitMs)));
   signal?.removeEventListener('abort', abort);

@@ -37,8 +37,9 @@ test('an error decides whether an add goes to the next node', async (t) => {
     ['TRYAGAIN later'],
     ['NOREPL not enough nodes', UnansweredError],
     ['ERR the leader has failed', UnansweredError],
-    ['OOM full', RefusedError, RefusedError],
-    ['NOREPL the others are out of memory', RefusedError, RefusedError],
+    ['OOM full'],
+    ['MISCONF full'],
+    ['NOREPL the others are out of memory'],
     ['PAUSED queue', RefusedError, RefusedError],
     ['NOPERM no', RefusedError, RefusedError],
     ['NEWCODE unknown', RefusedError, RefusedError],
@@ -62,11 +63,15 @@ test('after a lost reply, an add is repeated only if that is safe or allowed', a
   }
 });
 
-test('a follow-up passes a full node', async (t) => {
-  const { adds, connect, first } = await start(t);
+test('a full node is passed but not avoided', async (t) => {
+  const { adds, connect, first, second } = await start(t);
+  const client = connect();
   first.rule = (line) => ADD.test(line) && 'OOM full';
-  await connect().add('q', 'x', { followUp: true });
-  assert.deepEqual(adds(), [1, 1]);
+  await client.add('q', 'x');
+  await client.add('q', 'x', { followUp: true });
+  second.rule = first.rule;
+  await assert.rejects(client.add('q', 'x'), { code: 'OOM' });
+  assert.deepEqual(adds(), [3, 3]);
 });
 
 test('a node that does not greet gets no add, and is avoided', async (t) => {

@@ -57,6 +57,7 @@ async function startProxy(t, target) {
     lines: (pattern) => proxy.writes.flat().filter((line) => pattern.test(line)),
     /** Acts like a gateway that has forgotten the present connections: it resets them at their next write, or drops that silently. */
     forget: (resets) => sockets.forEach((socket) => { socket.forgotten = () => resets && socket.resetAndDestroy(); }),
+    accepted: () => sockets.size,
     connections: () => [...sockets].filter((socket) => !socket.destroyed).length,
     cut: () => sockets.forEach((socket) => socket.destroy()),
   };
