@@ -11,7 +11,8 @@ const SPARES_MAX = 512; // idle connections for commands that block; more than a
 const HURRIED_MS = 1000; // for the greeting of a node that may be frozen, if another one can be tried
 const STALL_FACTOR = 3; // a node that has stalled a call is avoided for so many times as long
 const AVOID_MAX_MS = 5000; // so a client is back soon after a fault
-const RECONNECT_AGAIN_MS = 1000; // see `reconnect`
+const RECONNECT_MS = 1000; // between two connections that refusals cost, on average
+const RECONNECT_MAX_MS = 10_000;
 
 /** Replies come in order, so commands of different purposes use different connections. */
 export type Purpose = 'add' | 'renew' | 'save' | 'report' | 'other';
@@ -32,6 +33,7 @@ export class Node {
   private spares: Connection[] = [];
   private readonly gate = new Gate(() => this.dialer.connect(this.address));
   private reconnectedAt = -Infinity;
+  private reconnectPauseMs = 0;
 
   constructor(readonly address: Address, private readonly dialer: Dialer, private readonly onHello: (hello: Reply[]) => void) {
     this.name = formatAddress(address);
@@ -98,20 +100,22 @@ export class Node {
   }
 
   /**
-   * Replaces the connections after a refusal, because a load balancer may give the next ones another node. That happens at most once a
-   * second. It reports whether a command that was sent at this time would now get a new connection.
+   * Replaces the connections after a refusal, because a load balancer may give the next ones another node. The more there are, the longer it
+   * waits until it does so again. It reports whether a command that was sent at this time would now get a new connection.
    */
   reconnect(sentAt: number): boolean {
-    if (now() - this.reconnectedAt >= RECONNECT_AGAIN_MS) {
+    if (now() - this.reconnectedAt >= this.reconnectPauseMs) {
       this.reconnectedAt = now();
-      this.disconnect();
+      this.reconnectPauseMs = Math.min(RECONNECT_MS * Math.max(1, this.disconnect()), RECONNECT_MAX_MS);
     }
     return sentAt <= this.reconnectedAt;
   }
 
-  /** Makes later commands use new connections, and so wait for a greeting. Those that are still connecting stay. */
-  disconnect(): void {
-    [...Object.values(this.lanes), this.spares].flat().filter((connection) => connection.isReady).forEach((connection) => connection.retire());
+  /** Makes later commands use new connections, and so wait for a greeting. Those that are still connecting stay. It returns how many it ends. */
+  disconnect(): number {
+    const open = [...Object.values(this.lanes), this.spares].flat().filter((connection) => connection.isReady);
+    open.forEach((connection) => connection.retire());
+    return open.length;
   }
 
   private async greet(connection: Connection): Promise<boolean> {

@@ -130,6 +130,15 @@ test('the only address gets a new connection once a second, because it may be a 
   first.rule = (line) => ADD.test(line) && first.accepted() === 2 && SICK;
   await Promise.all([first.client.add('q', 'x'), first.client.add('q', 'y')]);
   assert.equal(first.accepted(), 3);
+
+  await addToEach(first.client);
+  first.rule = (line) => ADD.test(line) && SICK;
+  const before = first.accepted();
+  for (let i = 0; i < 5; i++) {
+    move(1001);
+    await addToEach(first.client);
+  }
+  assert.equal(first.accepted() - before, QUEUES.length);
 });
 
 test('a call that gives up leaves its attempt to the next one', async (t) => {
