@@ -141,7 +141,7 @@ class Node:
         so many seconds. If it does not, the commands were not sent, so another node can take them.
         is_last says that the call can go to no other node.
         """
-        patience = greeting_time or (limit if self.avoided else None)
+        patience = greeting_time or (limit if self.avoided and limit < ANSWER_TIME else None)
         try:
             connection = self._idle_connection(limit) or self.pool.await_connection(patience, is_last)
             return self._run_on(connection, commands, limit, kept, greeting_time, asides)

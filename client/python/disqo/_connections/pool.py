@@ -79,7 +79,7 @@ class Pool:
         pause = self.pause_left
         if is_last and 0 < pause <= _SHORT_PAUSE:
             time.sleep(pause)
-        if self.failure and self._timeout:  # the attempt itself has more time now
+        if self.failure and self._timeout and self._timeout < ANSWER_TIME:  # the attempt itself has more time now
             patience = min(patience or self._timeout, self._timeout)
         turn: Future[Any] = Future()
         try:
