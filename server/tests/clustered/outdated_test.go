@@ -133,3 +133,16 @@ func TestFullNodeReturns(t *testing.T) {
 		require.Zero(t, s.outdatedAt(2))
 	})
 }
+
+// A link may outlast a freeze, and then the new bodies still wait in it.
+func TestStopCheckWaitsForLaggingPeer(t *testing.T) {
+	servertest.Virtual(t, func(t *testing.T) {
+		s := cluster(t, 2)
+		s.c[0].Await("OK", "CLUSTER CANSTOP")
+		servertest.Network(t).SetDelay(600 * time.Millisecond)
+		time.Sleep(5 * time.Second)
+		require.Contains(t, s.c[0].Do("CLUSTER", "CANSTOP"), "behind with its messages")
+		servertest.Network(t).SetDelay(time.Millisecond)
+		s.c[0].Await("OK", "CLUSTER CANSTOP")
+	})
+}
