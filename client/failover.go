@@ -38,6 +38,9 @@ func (t *tour) skips(n candidate) bool {
 	return t.reached || t.crowded && !n.connector.proven.Load()
 }
 
+// hurries reports whether even the last node has little time for its greeting. After a full node, a configured one has the usual time.
+func (t *tour) hurries(n candidate) bool { return t.reached || t.crowded && !n.configured() }
+
 func (t *tour) note(err error) {
 	problem := classify(err)
 	if problem.mayHaveRun() {
@@ -65,7 +68,7 @@ func (c *Client) tryInOrder(ctx context.Context, limit time.Duration, repeat boo
 			return join(t.doubt, context.Cause(ctx))
 		}
 		began := time.Now()
-		others := t.reached || t.crowded || i < known-1
+		others := t.hurries(n) || i < known-1
 		err := c.attempt(ctx, n, limit, others, run)
 		if n.reconnects(err) {
 			t.note(err)

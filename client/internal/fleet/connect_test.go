@@ -148,6 +148,8 @@ func TestConnectPastFullNode(t *testing.T) {
 			return len(preferred.seen(`^ADDJOB `)) > before
 		}
 		until(t, "the producer uses its first address", addsAtPreferred)
+		preferred.setRule(always(`^ADDJOB `, refuse("OOM the memory is full")))
+		until(t, "the producer has connected to the other address", func() bool { return a.try(request{Body: "ok a"}) == "ok" })
 		for _, refusal := range []string{"OOM the memory is full", "MISCONF the disk is full", "NOREPL the node is out of memory"} {
 			preferred.reset()
 			preferred.setRule(always(`^ADDJOB `, refuse(refusal)))
