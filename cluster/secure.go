@@ -157,12 +157,19 @@ func (c *Cluster) encryptAccepted(ctx context.Context, nc net.Conn, first byte) 
 	}
 	t := c.linkServer.Accept(nc)
 	if err := tlsgate.Run(ctx, t, c.bus.firstBytesTime); err != nil {
-		if errors.Is(err, io.EOF) || errors.Is(err, os.ErrDeadlineExceeded) || errors.Is(err, context.DeadlineExceeded) {
+		if isInterrupted(err) {
 			return nil, err // the other side did not finish a handshake
 		}
 		return nil, fmt.Errorf("%w: %w", errOtherSecret, err)
 	}
 	return c.trackLink(t)
+}
+
+// isInterrupted reports whether a handshake has failed because its connection ended, broke or timed out.
+func isInterrupted(err error) bool {
+	ended := errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF)
+	timedOut := errors.Is(err, os.ErrDeadlineExceeded) || errors.Is(err, context.DeadlineExceeded)
+	return ended || timedOut || errors.As(err, new(*os.SyscallError))
 }
 
 // Reasons to refuse a link.

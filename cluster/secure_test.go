@@ -6,6 +6,8 @@ import (
 	"io"
 	"net"
 	"net/netip"
+	"os"
+	"syscall"
 	"testing"
 	"time"
 
@@ -129,4 +131,13 @@ func TestLinkTLSVerifies(t *testing.T) {
 	b, err := newCredentials("b", "")
 	require.NoError(t, err)
 	require.Error(t, b.links.VerifyConnection(tls.ConnectionState{PeerCertificates: []*x509.Certificate{leaf}}))
+}
+
+// A peer that is killed during its handshake is not blamed for its secret.
+func TestInterruptedHandshakes(t *testing.T) {
+	t.Parallel()
+	reset := &net.OpError{Op: "read", Err: os.NewSyscallError("read", syscall.ECONNRESET)}
+	require.True(t, isInterrupted(reset))
+	require.True(t, isInterrupted(io.ErrUnexpectedEOF))
+	require.False(t, isInterrupted(&net.OpError{Op: "remote error", Err: tls.AlertError(42)}))
 }
