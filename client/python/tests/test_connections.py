@@ -2,6 +2,7 @@
 
 import gc
 import socket
+import ssl
 import subprocess
 import threading
 import time
@@ -55,6 +56,28 @@ def test_tls_checks_the_host_unless_that_is_switched_off(misnamed: tuple[int, st
     with pytest.raises(disqo.Unreachable, match="mismatch"):
         Connection(url).transport.establish_connection()
     Connection(url + "&ssl_check_hostname=false").connect()
+
+
+def test_time_to_set_up_tls_does_not_count_against_a_node(
+        misnamed: tuple[int, str], monkeypatch: pytest.MonkeyPatch) -> None:
+    def slowly(*args: Any, **options: Any) -> Any:
+        for _ in range(2):
+            clock.now += 3600
+            before = clock.looks
+            until(lambda: clock.looks > before + 1, "the call still waits", 30)
+        return create(*args, **options)
+
+    def look() -> float:
+        clock.looks += 1
+        return float(clock.now)
+
+    port, certificate = misnamed
+    create = ssl.create_default_context
+    clock = SimpleNamespace(now=1.0, looks=0, monotonic=look)
+    monkeypatch.setattr("ssl.create_default_context", slowly)
+    monkeypatch.setattr("disqo._connections.pool.time", clock)
+    client = disqo.Client(f"127.0.0.1:{port}", ssl=True, ssl_ca_certs=certificate, ssl_check_hostname=False)
+    client._nodes._list[0].pool.await_connection(1.5, False).disconnect()
 
 
 def test_dropped_client_closes_its_connections_and_ends_its_threads(broker: Broker) -> None:

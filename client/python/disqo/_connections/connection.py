@@ -78,6 +78,7 @@ class _Greeting:
     """The time.monotonic() of the last reply."""
     _used_at = 0.0  # the same as time.time()
     _has_connected = False
+    _plain: Any = None  # see _BelowTLS
 
     def __init__(self: Any, **options: Any) -> None:
         self._custom_login = options.pop("redis_connect_func", None)
@@ -98,6 +99,11 @@ class _Greeting:
     def has_ended(self: Any) -> bool:
         """Whether this side has closed the connection."""
         return self._sock is None
+
+    @property
+    def is_setting_up_tls(self) -> bool:
+        """Whether redis-py is loading certificates. That takes long in a busy process, and is no fault of the node."""
+        return self._plain is not None and self._plain.fileno() != -1
 
     def note_use(self) -> None:
         """Note that a reply has arrived."""
@@ -154,6 +160,14 @@ class _Greeting:
         self._parser.on_connect(self)  # the parser has a copy of the timeout
 
 
+class _BelowTLS(redis.Connection):  # type: ignore[misc]
+    """Notes the TCP socket. That gives its file descriptor away when the TLS handshake begins."""
+
+    def _connect(self: Any) -> Any:
+        self._plain = super()._connect()
+        return self._plain
+
+
 class _FixedHost(redis.Connection):  # type: ignore[misc]
     """Connects to the endpoint's host. That leaves the attribute host to TLS, as the name to verify."""
 
@@ -205,5 +219,6 @@ def pool_for(endpoint: Endpoint, options: dict[str, Any]) -> Any:
         pool.connection_kwargs = {**pool.connection_kwargs, "ssl_check_hostname": _checks_host(pool.connection_kwargs)}
     if endpoint.discovered and base is redis.SSLConnection:
         base = _DiscoveredTLS
-    pool.connection_class = type("Connection", (_Greeting, base), {"disqo_endpoint": endpoint})
+    below = [_BelowTLS] if issubclass(base, redis.SSLConnection) else []
+    pool.connection_class = type("Connection", (_Greeting, base, *below), {"disqo_endpoint": endpoint})
     return pool

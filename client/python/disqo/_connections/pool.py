@@ -21,6 +21,7 @@ _ATTEMPTS_MAX = 4  # at once, while the address is known to work
 _FIRST_PAUSE = 0.05  # seconds after a failed attempt
 _LONGEST_PAUSE = 1.0
 _SHORT_PAUSE = 0.1  # a call without another address waits so long for the end of a pause
+_LOOK_TIME = 0.05  # seconds between two looks of a waiting call at the progress of the attempts
 
 
 class Pool:
@@ -53,6 +54,7 @@ class Pool:
         self._lock = threading.Lock()  # for all but taking an idle connection
         self._line: deque[Future[Any]] = deque()  # empty while a connection is idle
         self._attempts = 0
+        self._making: list[Any] = []  # the connections of the attempts
         self._works = False  # whether several attempts may run at once
         self._wanted = False  # whether a call has needed a connection since close()
 
@@ -105,15 +107,17 @@ class Pool:
                 self._line.append(turn)
 
     def _wait(self, turn: Future[Any], patience: float | None) -> BaseException | None:
-        """Return the error of the attempt, if any. A line that moves is no sign of a frozen node."""
+        """Return the error of the attempt, if any. Only time in which the node may be silent uses up the patience."""
         since = time.monotonic()
         while True:
             try:
-                return turn.exception(patience and max(0, since + patience - time.monotonic()))
+                return turn.exception(patience and min(patience, _LOOK_TIME))
             except TimeoutError:
-                if self._connected_at <= since:
+                now = time.monotonic()
+                is_own_delay = any(connection.is_setting_up_tls for connection in self._making.copy())
+                since = now if is_own_delay else max(since, self._connected_at)
+                if patience and now - since >= patience:
                     raise Unreachable(f"{self._address}: no connection within {patience:.1f} s") from None
-                since = self._connected_at
 
     def _leave_line(self, turn: Future[Any]) -> None:
         with self._lock, suppress(ValueError):  # its turn has just come
@@ -172,11 +176,14 @@ class Pool:
         """After a failure, each step has at least ANSWER_TIME: a short timeout must not rule out a busy node."""
         connection = self.factory.make_connection()
         self._open.add(connection)
+        self._making.append(connection)
         try:
             connection.connect_patiently(ANSWER_TIME if self.failure else 0)
         except BaseException:
             connection.disconnect()
             raise
+        finally:
+            self._making.remove(connection)
         return connection
 
     def _note_failure(self, error: Exception, seconds: float) -> None:
