@@ -16,7 +16,8 @@ import (
 // dialer returns the function from which go-redis gets its connections to a node.
 func (l *nodes) dialer(n *node) func(ctx context.Context, network, addr string) (net.Conn, error) {
 	return func(_ context.Context, network, _ string) (net.Conn, error) {
-		c := &lazyConn{ended: func() { n.connector.proven.Store(false) }}
+		round := n.round.Load()
+		c := &lazyConn{ended: func() { n.connector.proven.Store(false) }, retired: func() bool { return n.round.Load() != round }}
 		c.open, c.cancel = context.WithCancel(l.open)
 		c.dial = func() (net.Conn, error) { return l.dialChecked(c.open, network, n) }
 		return c, nil

@@ -175,6 +175,9 @@ func (c *Client) noteAnswer(ctx context.Context, n *node) {
 
 // noteLost records that a request has failed, so that another node is used.
 func (c *Client) noteLost(n *node, err error, began time.Time) {
+	if hasCode(err, "LEAVING") {
+		c.nodes.startOver(n)
+	}
 	var waited time.Duration
 	if isTimeout(err) {
 		waited = time.Since(began)

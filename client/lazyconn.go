@@ -10,11 +10,12 @@ import (
 
 // lazyConn connects at its first write. See [pool] for the reason. Only Close may run beside its other methods.
 type lazyConn struct {
-	dial   func() (net.Conn, error)
-	ended  func()             // is called when a real connection is closed
-	open   context.Context    // ends with Close, which also ends dial
-	cancel context.CancelFunc // of open
-	conn   atomic.Pointer[net.Conn]
+	dial    func() (net.Conn, error)
+	ended   func()             // is called when a real connection is closed
+	retired func() bool        // reports whether an idle connection must not be used again
+	open    context.Context    // ends with Close, which also ends dial
+	cancel  context.CancelFunc // of open
+	conn    atomic.Pointer[net.Conn]
 }
 
 // current returns the real connection, or one that is never ready.
@@ -56,6 +57,9 @@ func (c *lazyConn) SetWriteDeadline(t time.Time) error { return c.current().SetW
 
 // SyscallConn is called when go-redis checks an idle connection. After an error, it uses another one.
 func (c *lazyConn) SyscallConn() (syscall.RawConn, error) {
+	if c.retired() {
+		return nil, net.ErrClosed
+	}
 	if socket, ok := c.current().(syscall.Conn); ok {
 		return socket.SyscallConn()
 	}

@@ -11,6 +11,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/redis/go-redis/v9"
@@ -40,8 +41,9 @@ type nodes struct {
 
 type node struct {
 	addr      string
-	id        string // of the node that must answer at a discovered address; "" at a configured one
-	addrRank  uint64 // with Spread, among the configured addresses
+	id        string        // of the node that must answer at a discovered address; "" at a configured one
+	addrRank  uint64        // with Spread, among the configured addresses
+	round     atomic.Uint64 // connections of earlier rounds are not used again; see startOver
 	sharing   sharing
 	connector connector
 
@@ -51,13 +53,14 @@ type node struct {
 	blocking *pool // for commands that wait, such as GETJOB
 
 	// nodes.mu guards the rest.
-	listed   listing
-	state    health
-	failures int       // in a row
-	probeAt  time.Time // when an avoided node is probed
-	probing  bool
-	listing  bool      // it is being asked for the other nodes
-	listAt   time.Time // when it is asked for the other nodes again; zero if it failed or was never used
+	listed      listing
+	state       health
+	failures    int       // in a row
+	probeAt     time.Time // when an avoided node is probed
+	nextRoundAt time.Time // the earliest time
+	probing     bool
+	listing     bool      // it is being asked for the other nodes
+	listAt      time.Time // when it is asked for the other nodes again; zero if it failed or was never used
 }
 
 // health is what the client knows about a node.
@@ -234,6 +237,20 @@ func (l *nodes) lost(n *node, waited time.Duration) (wait time.Duration, news bo
 		l.list = append(slices.Delete(l.list, i, i+1), n)
 	}
 	return wait, news
+}
+
+// startOver retires the connections to the only configured address, because a load balancer may give new ones another node. It does so
+// about once a second for each connection that this costs.
+func (l *nodes) startOver(n *node) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	hasAlternative := slices.ContainsFunc(l.list, func(other *node) bool { return other != n && other.configured() })
+	if hasAlternative || time.Now().Before(n.nextRoundAt) {
+		return
+	}
+	open := n.redis.client.PoolStats().TotalConns + n.blocking.client.PoolStats().TotalConns
+	n.nextRoundAt = time.Now().Add(min(time.Duration(max(1, open))*time.Second, longestWait))
+	n.round.Add(1)
 }
 
 // question makes the next call probe a node that may or may not have failed.

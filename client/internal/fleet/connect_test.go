@@ -3,6 +3,7 @@
 package fleet
 
 import (
+	"fmt"
 	"slices"
 	"testing"
 	"time"
@@ -115,6 +116,18 @@ func TestConnectWhileRefused(t *testing.T) {
 			checkFault(t, func(p *proxy) { p.setRule(always(`^(ADDJOB|GETJOB) `, refuse(refusal))) }, 0)
 		})
 	}
+}
+
+// Keeping its connection must not tie a client to the one node behind a load balancer that cannot work.
+func TestConnectAnewThroughLoadBalancer(t *testing.T) {
+	t.Parallel()
+	healthy := startNode(t)
+	cutOff := startNode(t, "--cluster-require-majority", "yes", "--join", "127.0.0.1:"+fmt.Sprint(newPort()))
+	newScenario(t, allDrivers, healthy).step("add", func(t *testing.T, a *app) {
+		a.Nodes = []string{cutOff.Addr, healthy.Addr, healthy.Addr}
+		a.behindProxy()
+		until(t, "the producer reaches the other node", func() bool { return a.try(request{Body: "ok a"}) == "ok" })
+	})
 }
 
 // Clients back off from an address that accepts connections and closes them.
