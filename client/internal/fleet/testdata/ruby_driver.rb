@@ -14,7 +14,8 @@ if ARGV.first == "add"
 
     terms = request["replace"] ? { replace: true, max_delay: request["max_delay"] } : { unique_for: 3600 }
     key = request["key"].empty? ? {} : { unique: request["key"], **terms }
-    add = -> { client.add(Fleet::QUEUE, request["body"], delay: request["delay"].nonzero?, **key, **Fleet::JOB_OPTIONS) }
+    options = { delay: request["delay"].nonzero?, **key, **Fleet::JOB_OPTIONS }
+    add = -> { client.add(Fleet::QUEUE, request["body"], **options) }
     request["callers"] ? Fleet.at_once(request["callers"], &add) : add.call
   end
   exit
