@@ -90,6 +90,7 @@ var failedSeeds = []failedGroup{
 	{"the operator destroyed an isolated node, and expected a copy of its last job", onlyPart((*sim).operate), []uint64{1798970000000771}},
 	{"a delivery that FASTACK had ended was expected to return", withNodesOfSeed, []uint64{1798989973281996}},
 	{"a breaker missed a lease that ended at a follower during a pause", onlyPart((*sim).compareWithOneNode), []uint64{1799110000000397}},
+	{"WAITJOB took a job for gone that had expired only at its giver", Run, []uint64{1799600000000132}},
 }
 
 func TestFailedSeeds(t *testing.T) {

@@ -33,6 +33,9 @@ func (s *Shard) expire(now unit.Millis, h jobid.Handle, fx *model.Effects) {
 		s.Table.Copies(h).BeginWait(table.WaitsBeyondTTL)
 		s.extendTTL(h, j.Expires()+ackGrace, fx)
 		return
+	case keeps && s.Table.HandedOver(h): // the receiver keeps it as a dead job, so it is not gone
+		s.drop(now, h, fx)
+		return
 	case keeps && unfinished && !s.Table.IsDisplaced(h) && s.keepExpired(now, h, fx):
 		if key := s.Table.Keys().Of(*j.ID()); key != nil && key.Until <= now { // if FOR lasts longer, see keyState
 			s.Table.FreeKey(j.ID(), fx)

@@ -285,6 +285,28 @@ func TestWatchOfAMovingJob(t *testing.T) {
 	}
 }
 
+// The giver of an at-most-once job has missed the confirmation, and the TTL ends there first. The receiver keeps the job as a dead one.
+func TestWatchOfAJobThatExpiresAtItsGiver(t *testing.T) {
+	t.Parallel()
+	m := storetest.NewMesh(t, 2)
+	for _, n := range m.Nodes {
+		n.SetRules(&model.Rules{KeepsExpired: true})
+	}
+	spec := m.Spec("q", "b", 1, 1, 0)
+	spec.TTL = 9
+	id, _ := m.Nodes[0].Add(spec)
+	m.ExtraDelay = map[[2]int]unit.Millis{{0, 1}: 50}
+	m.CutLinks[[2]int{1, 0}] = true
+	m.MoveJob("q", 0, 1)
+	m.Pass(100)
+	clear(m.ExtraDelay)
+	clear(m.CutLinks)
+	watchAt(m.Nodes[1], id)
+	m.Pass(10_000)
+	require.Len(t, m.Nodes[1].Ended, 1)
+	require.Equal(t, wire.Died, m.Nodes[1].Ended[0].Outcome)
+}
+
 // A second client finds out at once that a job is gone, because all other nodes are lost by then. The first one hears it too.
 func TestSecondWatchEndsTheFirst(t *testing.T) {
 	t.Parallel()
