@@ -27,7 +27,7 @@ func (s *Server) listenSentinel(cfg *config.Config) (err error) {
 func (s *Server) serveSentinel() {
 	for _, l := range s.sentinelListeners {
 		if s.tls != nil {
-			l = tlsListener{l, s.tls}
+			l = s.secure(l)
 		}
 		s.Go(func() { s.accept(l, s.admitTo(s.sentinelCommands)) })
 		s.Go(func() { s.closeAtEnd(l) })

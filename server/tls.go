@@ -7,7 +7,6 @@ import (
 	"log/slog"
 	"net"
 
-	"github.com/disqo/disqo/cluster/socket"
 	"github.com/disqo/disqo/cluster/tlsgate"
 	"github.com/disqo/disqo/server/broker/certs"
 	"github.com/disqo/disqo/server/config"
@@ -50,13 +49,13 @@ func (s *Server) listenTLS(cfg *config.Config) error {
 	if cfg.OnlyTLS() {
 		s.TLSPort = s.Port
 		for i, l := range s.listeners {
-			s.listeners[i] = tlsListener{l, s.tls}
+			s.listeners[i] = s.secure(l)
 		}
 		return nil
 	}
 	all, port, err := s.listenTCP(cfg.Bind, cfg.TLSPort, "tls-port")
 	for _, l := range all {
-		s.listeners = append(s.listeners, tlsListener{l, s.tls})
+		s.listeners = append(s.listeners, s.secure(l))
 	}
 	s.TLSPort = port
 	if s.Port == 0 {
@@ -71,17 +70,17 @@ type tlsListener struct {
 	server *tlsgate.Server
 }
 
-// Accept implements net.Listener. The handshake comes later, so that a slow client does not delay others. After a freeze, thousands
-// of clients may have left while they waited to be accepted. Closing them here is the fastest way to reach those that still wait.
+// secure returns a listener for TLS clients. Those that wait for their handshake count for maxclients, because they have a socket.
+func (s *Server) secure(l net.Listener) net.Listener {
+	room := func() int { return s.Config.Get().MaxClients - s.Clients.Len() }
+	return tlsListener{s.tls.Listen(l, room), s.tls}
+}
+
+// Accept implements net.Listener. The handshake comes later, so that a slow client does not delay others.
 func (l tlsListener) Accept() (net.Conn, error) {
-	for {
-		nc, err := l.Listener.Accept()
-		if err != nil {
-			return nil, err
-		}
-		if !socket.HungUp(socket.Raw(nc)) {
-			return conn.TLS(nc, l.server), nil
-		}
-		_ = nc.Close()
+	nc, err := l.Listener.Accept()
+	if err != nil {
+		return nil, err
 	}
+	return conn.TLS(nc, l.server), nil
 }

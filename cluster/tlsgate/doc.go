@@ -6,5 +6,5 @@
 // So a handshake computes only while it has a turn, and the turns take at most half of the processors' time. It gives its turn back
 // whenever it reads or writes, so a slow or silent client holds up nobody. A client that has left by its first turn is dropped.
 //
-// Read [Server] in server.go first. turns.go decides who is next.
+// Read [Server] in server.go first. turns.go decides who is next. A [Listener] keeps clients away until there is a turn for them.
 package tlsgate

@@ -26,6 +26,7 @@ type turns struct {
 	mu        sync.Mutex
 	fresh     line        // handshakes that wait for their first turn
 	begun     line        // handshakes that wait for a later one
+	newcomers line        // listeners that wait until no handshake does
 	started   int         // first turns so far
 	running   int         // turns that have not ended
 	paidUntil time.Time   // when the turns that have ended are within their share of the time
@@ -79,6 +80,18 @@ func (t *turns) takeNext(ctx context.Context) error {
 	}
 }
 
+// awaitIdle waits until a turn could begin that no handshake wants.
+func (t *turns) awaitIdle(ctx context.Context) error {
+	granted := t.join(&t.newcomers)
+	defer t.quit(&t.newcomers, granted)
+	select {
+	case <-granted:
+		return nil
+	case <-ctx.Done():
+		return ctx.Err()
+	}
+}
+
 // end ends a turn that began at a given time.
 func (t *turns) end(began time.Time) {
 	took := min(time.Since(began), chargeMax)
@@ -117,7 +130,7 @@ func (t *turns) quit(l *line, granted chan struct{}) {
 
 // grant starts as many turns as are allowed now.
 func (t *turns) grant() {
-	for len(t.begun)+len(t.fresh) > 0 && 2*t.running < t.procs() {
+	for len(t.begun)+len(t.fresh)+len(t.newcomers) > 0 && 2*t.running < t.procs() {
 		if early := time.Until(t.paidUntil.Add(-burstMax)); early > 0 {
 			t.grantAfter(early)
 			return
@@ -139,16 +152,26 @@ func (t *turns) grantAfter(d time.Duration) {
 	})
 }
 
-// next removes the handshake whose turn it is. Those that have begun come first, so that the work on them is not lost. Then the newest
-// comes first: if more clients arrive than can be served, a queue would let each of them wait until it gives up. Some turns go to the
-// oldest, so that a patient client gets in as well.
-func (t *turns) next() chan struct{} {
-	if len(t.begun) > 0 {
+// next removes the one whose turn it is. Handshakes that have begun come first, so that the work on them is not lost.
+func (t *turns) next() (granted chan struct{}) {
+	switch {
+	case len(t.begun) > 0:
 		return t.begun.remove(0)
+	case len(t.fresh) == 0:
+		return t.newcomers.remove(0)
 	}
 	t.started++
-	if t.started%oldestEvery == 0 {
-		return t.fresh.remove(0)
+	granted, t.fresh = cutNext(t.fresh, t.started)
+	return granted
+}
+
+// cutNext removes the nth client that is served from a line, which has the oldest first. The newest is next: if more clients arrive than can
+// be served, a queue would let each of them wait until it gives up. Some turns go to the oldest, so that a patient client gets in as well.
+func cutNext[S ~[]E, E any](line S, n int) (next E, rest S) {
+	at := len(line) - 1
+	if n%oldestEvery == 0 {
+		at = 0
 	}
-	return t.fresh.remove(len(t.fresh) - 1)
+	next = line[at]
+	return next, slices.Delete(line, at, at+1)
 }
