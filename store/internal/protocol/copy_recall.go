@@ -43,7 +43,9 @@ type recalls struct {
 	resend nodeset.Set // nodes with a new link, which may have missed them
 }
 
-func (r *recalls) add(latest recall) {
+// noteRecall keeps a recall for the next links.
+func (k *Claims) noteRecall(latest recall) {
+	r := &k.recalls
 	if len(r.byAge) == recallsMax {
 		r.byAge = r.byAge[1:]
 	}
@@ -97,7 +99,7 @@ func (s *Shard) withdraw(h jobid.Handle, fx *model.Effects) {
 	if s.Table.Copies(h).IsProvisional() || s.isFindable(h) { // DELJOB has freed the key already
 		r := recall{to: s.Table.Others(h), message: wire.Dropped{ID: id, Recall: true, Cutoff: s.Table.CutoffOf(h)}}
 		s.sendAfterAOF(r.to, &r.message, fx)
-		s.Claims.recalls.add(r)
+		s.Claims.noteRecall(r)
 		return
 	}
 	s.sendAfterAOF(s.Table.Others(h), &wire.DelJob{ID: id, Deleted: true, FreeKey: true, Cutoff: s.Table.CutoffOf(h)}, fx)
