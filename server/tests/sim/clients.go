@@ -23,6 +23,7 @@ type clients struct {
 	loadOver      bool        // the plan is over: consumers only acknowledge
 
 	waitsSince     map[wait]unit.Millis   // since when each wait has lasted
+	waitsForLeader map[wait]bool          // whether its jobs had to come through the leader at the last check
 	lostRequests   map[wait]bool          // the network has lost the job that was sent for this wait
 	latest         map[jobid.ID]delivery  // the one with the largest token
 	byKey          map[string][]*job      // jobs with a key, in the order of their ADDJOBs

@@ -50,11 +50,16 @@ func (s *sim) watchWaits() {
 func (c *clients) checkWaits() {
 	s := c.s
 	since := map[wait]unit.Millis{}
+	forLeader := map[wait]bool{}
 	for _, queue := range c.queues() {
 		for _, w := range c.waitsFor(queue) {
+			forLeader[w] = w.has.keepsForLeader(w.queue)
+			if c.waitsForLeader[w] && !forLeader[w] { // a mark has lapsed, and the jobs could not take the direct way before
+				delete(c.waitsSince, w)
+			}
 			since[w] = cmp.Or(c.waitsSince[w], s.now)
 			why := cmp.Or(
-				s.faultAmong(s.wayOf(w), anyFault|restarting|leaving|lowMemory, s.now-longestWait),
+				s.faultAmong(s.wayOf(w, forLeader[w]), anyFault|restarting|leaving|lowMemory, s.now-longestWait),
 				faultNames[misdelivery.index()].when(c.lostRequests[w]),
 			)
 			if waited := s.now - since[w]; s.violates("waits", nil, waited > longestWait, why) {
@@ -64,6 +69,7 @@ func (c *clients) checkWaits() {
 		}
 	}
 	c.waitsSince = since
+	c.waitsForLeader = forLeader
 }
 
 // waitsFor returns the pairs of nodes of which one has a waiting consumer of a queue, and the other one has jobs. It leaves
@@ -93,9 +99,9 @@ func (c *clients) waitsFor(queue []byte) (list []wait) {
 
 // wayOf returns the nodes on which it depends whether a job comes to a consumer. That of a list comes through the leader. Other
 // nodes matter only while a leader is elected, or waits for their elements.
-func (s *sim) wayOf(w wait) []*proc {
+func (s *sim) wayOf(w wait, forLeader bool) []*proc {
 	way := []*proc{w.waits, w.has}
-	if !w.has.keepsForLeader(w.queue) {
+	if !forLeader {
 		return way
 	}
 	way = append(way, s.leaderOf(w.waits), s.leaderOf(w.has))
