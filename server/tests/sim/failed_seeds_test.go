@@ -92,6 +92,7 @@ var failedSeeds = []failedGroup{
 	{"a breaker missed a lease that ended at a follower during a pause", onlyPart((*sim).compareWithOneNode), []uint64{1799110000000397}},
 	{"WAITJOB took a job for gone that had expired only at its giver", Run, []uint64{1799600000000132}},
 	{"the wait for a list without a leader counted for the plain queue that it became", Run, []uint64{1799600000000164}},
+	{"a full node evicted an at-most-once job whose handover was then refused", onlyPart((*sim).fillAndDrain), []uint64{1799600000000268}},
 }
 
 func TestFailedSeeds(t *testing.T) {

@@ -7,6 +7,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/disqo/disqo/store/internal/protocol"
 	"github.com/disqo/disqo/store/internal/queues"
 	"github.com/disqo/disqo/store/internal/storetest"
 	"github.com/disqo/disqo/store/model"
@@ -342,4 +343,18 @@ func TestPauseIsSentToSilentLinks(t *testing.T) {
 		require.Equal(t, nodeset.Of(1, 2), r.Fx.Outbox.Mail[0].To)
 		r.Fx.Outbox.Reset()
 	}
+}
+
+func TestEvictSparesAJobWhoseHandoverMayBeRefused(t *testing.T) {
+	t.Parallel()
+	m := storetest.NewMesh(t, 2)
+	giver := m.Nodes[0]
+	id, _ := giver.Add(m.Spec("q", "once", 1, 1, 0))
+	giver.Apply(func(s *protocol.Shard) {
+		protocol.HandOverFirst(s, m.Now, s.Queues.Lookup([]byte("q")), giver.S.Table.View().Known.At(0), &giver.Fx)
+		require.True(t, s.Table.HandedOver(s.Table.Handle(&id)))
+		require.Zero(t, s.Evict(m.Now, 10, &giver.Fx))
+	})
+	m.Pass(100) // no consumer there needs it
+	require.Equal(t, "queued", m.States(id)[0])
 }

@@ -114,8 +114,16 @@ func (s *Table) AppendBetween(to []jobid.Handle, low, high uint32) []jobid.Handl
 // SlotsInUse returns the number of jobs in the table, without the finished ones.
 func (s *Table) SlotsInUse() int { return s.live }
 
-// OldestSpent returns the oldest job that will never be delivered again, and so may be evicted.
-func (s *Table) OldestSpent() (h jobid.Handle, ok bool) { return s.evictable.Min() }
+// OldestSpent returns the oldest job that will never be delivered again, and so may be evicted. That excludes a job whose handover is not
+// confirmed yet, because the receiver may refuse it.
+func (s *Table) OldestSpent() (oldest jobid.Handle, ok bool) {
+	for h := range s.evictable.Scan {
+		if mayReturn := s.HandedOver(h) && s.Copies(h).Handovers() > 0; !mayReturn {
+			return h, true
+		}
+	}
+	return 0, false
+}
 
 // HasRoomForBody reports whether the table can address another body.
 func (s *Table) HasRoomForBody() bool { return !s.arena.Full() }
