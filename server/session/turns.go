@@ -9,6 +9,7 @@ import (
 	"github.com/disqo/disqo/server/resp"
 	"github.com/disqo/disqo/server/session/access"
 	"github.com/disqo/disqo/server/session/output"
+	"github.com/disqo/disqo/server/session/route"
 	"github.com/disqo/disqo/store/model"
 )
 
@@ -78,7 +79,7 @@ func (q *requests) namesPlainQueue(r *request) bool {
 func (q *requests) leadersPart(r *request) []byte {
 	s := q.s
 	r.split = false
-	if !q.namesPlainQueue(r) || s.Node.Leader.StandsIn() {
+	if !q.namesPlainQueue(r) || route.LeaderStandsIn(s.view(), &r.cmd.Traits, q.fullWordsOf(r)) {
 		return r.words
 	}
 	get := q.getOf(r)

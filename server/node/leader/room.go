@@ -81,6 +81,9 @@ func (l *Leader) measureQueues(now unit.Millis) {
 // It takes no lock.
 func (l *Leader) StandsIn() bool { return l.standsIn.Load() }
 
+// IsPausedHere reports whether this node has paused a queue in any direction.
+func (l *Leader) IsPausedHere(queue []byte) bool { return l.shards.PauseState(queue) != 0 }
+
 // reviewStandIn sets the result of StandsIn. The caller holds Leader.mu.
 func (l *Leader) reviewStandIn(now unit.Millis, v *model.View) {
 	if l.shards.DiskIsFull() || l.shards.MemoryLevel() >= 2 {

@@ -35,6 +35,7 @@ type Leader interface {
 	HasLists() bool
 	HasFetched() bool
 	StandsIn() bool
+	IsPausedHere(queue []byte) bool
 	IsList(queue []byte) bool
 	InList(id *jobid.ID) (known, listed bool)
 	IsOrdered(queue []byte) bool
@@ -66,13 +67,23 @@ func Of(v *View, cmd *Traits, args [][]byte) Route {
 		return Local
 	case cmd.IsAddJob && v.Leader.IsOrdered(args[1]):
 		return NeedsLeader
-	case (cmd.IsAddJob || cmd.IsGetJob) && v.Leader.StandsIn(),
+	case LeaderStandsIn(v, cmd, args),
 		cmd.Flags&catalog.NamesQueue != 0 && v.Leader.IsList(args[1]),
 		cmd.Flags&catalog.NamesJobs != 0 && namesJobsOfLists(v, args),
 		cmd.IsGetJob && v.Client.GetsFromLeader(args):
 		return PrefersLeader
 	}
 	return Local
+}
+
+// LeaderStandsIn reports whether the leader runs a whole command because this node is full. It would ignore a pause that only this node has.
+func LeaderStandsIn(v *View, cmd *Traits, args [][]byte) bool {
+	addsOrGets := cmd.IsAddJob || cmd.IsGetJob
+	if !addsOrGets || !v.Leader.StandsIn() {
+		return false
+	}
+	queues, _ := cmd.QueuesIn(args, v.Config)
+	return !slices.ContainsFunc(queues, v.Leader.IsPausedHere)
 }
 
 // usesLeader reports whether any command about jobs may belong to the leader.

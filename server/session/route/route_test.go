@@ -19,6 +19,7 @@ type follower struct {
 }
 
 func (follower) StandsIn() bool                        { return false }
+func (follower) IsPausedHere([]byte) bool              { return false }
 func (follower) IsOrdered([]byte) bool                 { return false }
 func (follower) Leads() bool                           { return false }
 func (follower) AsFollower() bool                      { return true }

@@ -159,6 +159,23 @@ func TestLeaderStaysIfItsListFitsNowhere(t *testing.T) {
 	})
 }
 
+func TestFullNodeKeepsItsLocalPause(t *testing.T) {
+	servertest.Virtual(t, func(t *testing.T) {
+		s := startCrowded(t, 3)
+		leader := s.leader()
+		full := (leader + 1) % 3
+		s.c[full].Expect("all", "PAUSE plain all LOCAL")
+		s.exceedMemory(full)
+		time.Sleep(recovery)
+		s.c[leader].Job("plain", "x")
+		require.Regexp(t, "^-", s.c[full].Do("ADDJOB", "plain", "x", "0"))
+		require.Equal(t, "*-1\r\n", s.c[full].Do("GETJOB", "TIMEOUT", "1000", "FROM", "plain"))
+		s.c[full].Expect("none", "PAUSE plain none LOCAL")
+		s.c[full].Job("plain", "x")
+		s.c[full].GetOne("plain")
+	})
+}
+
 func TestTwoFullDisksRefuseJobs(t *testing.T) {
 	servertest.Virtual(t, func(t *testing.T) {
 		s := startCrowded(t, 3)
