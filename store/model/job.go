@@ -38,8 +38,14 @@ type Job struct {
 }
 
 // Requeue returns when the job enters its queue (again), 0 for never. The holders of a queued job ask each other once
-// in each retry period whether it is still queued: then it is the next time at which they do.
-func (j *Job) Requeue(now unit.Millis) unit.Millis { return NextPeriod(j.NextQueue, j.Retry, now) }
+// in each retry period whether it is still queued: then it is the next time at which they do. For other jobs, it is in the past
+// between the end of a delay or a lease and the run of its timer.
+func (j *Job) Requeue(now unit.Millis) unit.Millis {
+	if j.State != Queued {
+		return j.NextQueue
+	}
+	return NextPeriod(j.NextQueue, j.Retry, now)
+}
 
 // NextPeriod returns the first time after now that is a number of retry periods after qtime.
 func NextPeriod(qtime unit.Millis, retry uint32, now unit.Millis) unit.Millis {
