@@ -203,7 +203,7 @@ func TestAlerts(t *testing.T) {
 	p := watch(t, c, other)
 	id := c.Job("mail", strings.Repeat("x", 850<<10), "REPLICATE", "1")
 	require.Equal(t, "+OK\r\n", c.Do("CONFIG", "SET", "maxmemory", "1mb"))
-	p.await(`disqo_refuses_new_jobs{cause="peers"} 1`)
+	p.await(`disqo_refuses_new_jobs{cause="memory"} 1`)
 	p.pass(5 * time.Minute)
 	p.fires("DisqoRefusesJobs")
 	require.Equal(t, "+OK\r\n", c.Do("CONFIG", "SET", "maxmemory", "64mb"))

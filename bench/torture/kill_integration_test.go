@@ -17,7 +17,7 @@ import (
 )
 
 // script writes a shell script that runs instead of the broker. Scripts in these tests start the broker with only the
-// first six arguments (address, port and directory), so it has no log.
+// first six arguments (address, port and directory).
 func script(t *testing.T, text string) string {
 	t.Helper()
 	path := filepath.Join(t.TempDir(), "broker")
@@ -28,7 +28,7 @@ func script(t *testing.T, text string) string {
 // brokerWithoutLog returns a script that starts a broker without a log.
 func brokerWithoutLog(t *testing.T) string {
 	t.Helper()
-	return script(t, "exec "+servertest.Binary(t)+` "$1" "$2" "$3" "$4" "$5" "$6"`)
+	return script(t, "exec "+servertest.Binary(t)+` "$1" "$2" "$3" "$4" "$5" "$6" --appendonly no`)
 }
 
 // Kill notices that a broker without a log loses all jobs.

@@ -31,7 +31,7 @@ func TestFullCluster(t *testing.T) {
 	b.shows("#refusal", 0)
 
 	limit("4mb", nodes[1:]...)
-	b.seeIn("#refusal", "too few other nodes have memory")
+	b.seeIn("#refusal", "too few other nodes have room")
 	limit("4mb", nodes[0])
 	b.seeIn("#refusal", "The cluster refuses new jobs: the memory of all nodes is full.")
 	b.seeIn("#refusal li", "exports: ")

@@ -41,6 +41,9 @@ var notByTestConsole = map[string]map[string]string{
 		"make build":                       "needs systemd and changes the machine: TestSystemd in docs checks the files",
 		"kubectl apply -f kubernetes.yaml": "needs Kubernetes: TestKubernetes in docs checks the file",
 	},
+	"docs/testing.md": {
+		"go test -tags integration -v -run 'TestRecovery$'": "the step recovery of .ci/run runs this test",
+	},
 	"docs/reference/http.md": {
 		"curl -d 'hello' http://127.0.0.1:8711/v1/queues/mail/jobs": "TestCurl also checks the output",
 	},
