@@ -100,9 +100,7 @@ func (i *Identity) parse(text string) error {
 	for line := range strings.SplitSeq(text, "\n") {
 		n++
 		line = strings.TrimSpace(line)
-		if voters, ok := strings.CutPrefix(line, votersPrefix); ok {
-			i.voters.Store(&voters)
-		}
+		i.parseVoters(line)
 		if mark, ok := strings.CutPrefix(line, aofMarkPrefix); ok {
 			i.aofMark = mark
 		}
@@ -132,6 +130,9 @@ func (i *Identity) parse(text string) error {
 	}
 	return nil
 }
+
+// IsNew reports whether the node had no nodes.conf when it started.
+func (i *Identity) IsNew() bool { return i.created }
 
 // ID returns the node's id.
 func (i *Identity) ID() string {

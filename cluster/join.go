@@ -29,10 +29,17 @@ func (c *Cluster) joinLoop() {
 	for c.ctx.Err() == nil && !c.isJoinStopped() {
 		others := c.otherAddresses(targets, known)
 		missing := slices.DeleteFunc(slices.Clone(others), func(addr netip.AddrPort) bool { return c.isMemberAt(addr, known[addr]) })
+		silent := false
 		if len(missing) > 0 {
-			c.contactMissing(missing, known, c.noteContact)
+			c.contactMissing(missing, known, func(addr netip.AddrPort, err error) {
+				c.noteContact(addr, err)
+				silent = silent || isSilence(err)
+			})
 		}
 		c.updateJoined(others, known)
+		if !silent && c.knowsNobody(targets) {
+			c.reportAlone(others, known)
+		}
 		wait := joinPauseIdle
 		if len(missing) > 0 || c.knowsNobody(targets) {
 			wait = pause

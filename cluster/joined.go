@@ -5,7 +5,10 @@ import (
 	"net"
 	"net/netip"
 	"slices"
+	"syscall"
 	"time"
+
+	"github.com/disqo/disqo/aof/errno"
 )
 
 // Knowing a peer does not prove that a node has found its cluster: two nodes with the same wrong secret find each other. A node has
@@ -98,4 +101,24 @@ func (c *Cluster) joinsOnlyItself(jobs int) bool {
 		}
 	}
 	return true
+}
+
+// isSilence reports whether a contact has failed without a word from the other machine. A cluster may then run behind a broken network.
+func isSilence(err error) bool {
+	op, ok := errors.AsType[*net.OpError](err)
+	return ok && op.Op == "dial" && !errno.Is(err, syscall.ECONNREFUSED)
+}
+
+// reportAlone calls OnAlone unless the configured addresses are those of several other nodes. A node may have one of each IP version.
+func (c *Cluster) reportAlone(others []netip.AddrPort, known map[netip.AddrPort]string) {
+	id := c.o.Identity.ID()
+	byVersion := map[bool]int{}
+	for _, addr := range others {
+		if known[addr] != id {
+			byVersion[addr.Addr().Is4()]++
+		}
+	}
+	if c.o.OnAlone != nil && max(byVersion[true], byVersion[false]) <= 1 {
+		c.o.OnAlone(c.joinsOnlyItself(0))
+	}
 }

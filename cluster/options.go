@@ -53,6 +53,9 @@ type Options struct {
 	OnChange func()
 	// OnStrangerForgotten is called without locks when the cluster has forgotten a node that was no member here. It must not block.
 	OnStrangerForgotten func(id string)
+	// OnAlone is called without locks when Join has found no node, and suggests a cluster of at most two. onlyItself says that it names no
+	// other node at all. It may be nil.
+	OnAlone func(onlyItself bool)
 	// OnLink gets an inbound link. If links are encrypted, the connection is already decrypted. Its first byte is
 	// still unread. OnLink must not block.
 	OnLink func(net.Conn)

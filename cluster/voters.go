@@ -1,7 +1,22 @@
 package cluster
 
-// votersPrefix begins the line of nodes.conf that has the voters of cluster-require-majority. Package quorum reads the rest.
-const votersPrefix = "vars voters "
+import "strings"
+
+// These begin the line of nodes.conf that has the voters of the majority rule. Package quorum reads the rest. Version 0.7 crashes on its
+// own line unless the rule is on, but drops the new one.
+const (
+	votersPrefix   = "vars quorum "
+	votersPrefix07 = "vars voters "
+)
+
+// parseVoters keeps the voters, if a line of nodes.conf has them.
+func (i *Identity) parseVoters(line string) {
+	for _, prefix := range []string{votersPrefix, votersPrefix07} {
+		if voters, ok := strings.CutPrefix(line, prefix); ok {
+			i.voters.Store(&voters)
+		}
+	}
+}
 
 // Voters returns what SetVoters has last saved.
 func (i *Identity) Voters() string {

@@ -8,6 +8,7 @@ import (
 	"github.com/disqo/disqo/server/command/admin"
 	"github.com/disqo/disqo/server/conn"
 	"github.com/disqo/disqo/server/node/clock"
+	"github.com/disqo/disqo/server/node/peers"
 	"github.com/disqo/disqo/store/model"
 )
 
@@ -129,6 +130,7 @@ func (s *Server) stop() error {
 	defer s.Audit.Flush()
 	longWorkEnd := s.Node.Waits.DeadlineIn(longWorkMax)
 	s.awaitLongWork(longWorkEnd) // no other node could take the lists over before, and until then this one serves them
+	s.awaitReleaseFromVote()
 	maxWait := time.Duration(s.Config.Get().ShutdownTimeout) * time.Second
 	until := time.Now().Add(maxWait)
 	s.resign(until)
@@ -173,6 +175,13 @@ func (s *Server) awaitLongWork(end clock.Deadline) {
 		s.Log.Info("waiting for a command on a very long list to finish before stopping")
 		end.Poll(done)
 	}
+}
+
+// awaitReleaseFromVote keeps a leaving node running until the nodes that stay are a majority. An empty node may be stopped right after
+// CLUSTER LEAVING yes, and so may several.
+func (s *Server) awaitReleaseFromVote() {
+	p := s.Node.Peers
+	s.Node.Waits.DeadlineIn(peers.ChangeTime).Poll(func() bool { return !p.Self.Leaving() || !p.IsNeededToVote() })
 }
 
 // resign leaves the lists to another node, if this one leads.

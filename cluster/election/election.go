@@ -47,6 +47,7 @@ type Facts struct {
 	Fitness wire.Fitness
 	Slow    bool
 	Busy    bool // it runs a long command
+	Alone   bool // it has been told to find only itself
 
 	Peers        []Node // those that run and have sent their status
 	Members      int    // the number of all peers
@@ -89,7 +90,7 @@ func (e *Election) Update(f *Facts) {
 	own := &e.own
 	own.Fitness = f.Fitness
 	own.Slow = f.Slow
-	e.joins = e.joins && f.Members == 0 // if it forgets these members, there is nobody left to find
+	e.joins = e.joins && !f.Alone && f.Members == 0 // if it forgets these members, there is nobody left to find
 	own.Searching = own.Searching && !e.hasFound(f)
 	if f.Members == 0 && !own.Searching {
 		e.lead(f)

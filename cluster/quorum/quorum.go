@@ -5,6 +5,9 @@
 // Raft's joint consensus: between the two, a node needs a majority of the old voters and one of the new voters. A [Plan] says
 // which changes are safe.
 //
+// By default, the rule is in force while there are voters. A leader names the first ones when three nodes run ([Voters.Found]). When
+// fewer are left, it first takes the usual steps to those, and then lifts the rule ([Voters.Lift]). So a minority cannot lift it.
+//
 // The package has no I/O, no clock and no lock.
 package quorum
 
@@ -20,9 +23,23 @@ import (
 	"github.com/disqo/disqo/store/unit"
 )
 
-// Voters are the nodes whose majority counts. The lists are sorted, and never modified.
+// Rule says when a node needs a majority.
+type Rule uint8
+
+// The values of cluster-require-majority.
+const (
+	Never     Rule = iota // no
+	FromThree             // auto
+	Always                // yes
+)
+
+// Fewest is the smallest number of voters whose majority survives the loss of one.
+const Fewest = 3
+
+// Voters are the nodes whose majority counts. The lists are sorted, and never modified. They are empty before a leader has named
+// voters, and after one has lifted the rule.
 type Voters struct {
-	Version  uint64       // grows with each step; 0: no leader has named voters yet
+	Version  uint64       // grows with each step
 	Term     unit.Millis  // of the leader that took the step
 	Old, New []nodeset.ID // the same, except between the two steps of a change
 }
@@ -34,6 +51,12 @@ func Of(nodes []nodeset.ID) Voters {
 }
 
 func compareIDs(a, b nodeset.ID) int { return bytes.Compare(a[:], b[:]) }
+
+// Exist reports whether there are any voters.
+func (v Voters) Exist() bool { return len(v.New) > 0 }
+
+// AreChanging reports whether the voters are between the two steps of a change.
+func (v Voters) AreChanging() bool { return !slices.Equal(v.Old, v.New) }
 
 // Has reports whether a node votes, before and after a change that is under way.
 func (v Voters) Has(id nodeset.ID) bool {
@@ -66,7 +89,7 @@ func (v Voters) Step(wanted, informed []nodeset.ID, term unit.Millis) (next Vote
 	next = Voters{Version: v.Version + 1, Term: term, Old: v.New, New: v.New}
 	if v.Term != term {
 		next.Version++ // a new leader overrides the step that the last one may have taken when it was cut off
-	} else if v.Version > 0 && slices.Equal(v.Old, v.New) {
+	} else if !v.AreChanging() {
 		next.New = Of(wanted).New
 		if len(wanted) == 0 || slices.Equal(next.New, v.New) {
 			return v, false
@@ -80,7 +103,22 @@ func (v Voters) Step(wanted, informed []nodeset.ID, term unit.Millis) (next Vote
 func (v Voters) Repeat(informed []nodeset.ID, term unit.Millis) (next Voters, ok bool) {
 	next = v
 	next.Version++
-	return next, v.Term == term && slices.Equal(v.Old, v.New) && v.IsMajority(informed)
+	return next, v.Term == term && !v.AreChanging() && v.IsMajority(informed)
+}
+
+// Found returns the step that puts the rule in force. There is only one, because no node has relied on a majority before. ok is false
+// if the founders are too few, or if the other members could found a second majority.
+func (v Voters) Found(founders []nodeset.ID, members int, term unit.Millis) (next Voters, ok bool) {
+	next = Of(founders)
+	next.Version = v.Version + 1
+	next.Term = term
+	return next, len(founders) >= Fewest && 2*len(founders) > members
+}
+
+// Lift returns the step that ends the rule. ok is false unless a majority knows that one or two voters are left.
+func (v Voters) Lift(informed []nodeset.ID, term unit.Millis) (next Voters, ok bool) {
+	_, settled := v.Repeat(informed, term)
+	return Voters{Version: v.Version + 1, Term: term}, settled && len(v.New) < Fewest
 }
 
 // overrideSteps is more steps than the lost nodes can have taken without the survivors.
@@ -93,13 +131,13 @@ func (v Voters) Override(survivors []nodeset.ID) Voters {
 	return next
 }
 
-const format = "%d %d %s %s"
+const (
+	format = "%d %d %s %s"
+	nobody = "-"
+)
 
-// String returns one line for nodes.conf and for the peers. It is "" if no leader has named the voters.
+// String returns one line for nodes.conf and for the peers.
 func (v Voters) String() string {
-	if v.Version == 0 {
-		return ""
-	}
 	return fmt.Sprintf(format, v.Version, v.Term, formatIDs(v.Old), formatIDs(v.New))
 }
 
@@ -108,10 +146,10 @@ func formatIDs(ids []nodeset.ID) string {
 	for i, id := range ids {
 		names[i] = hex.EncodeToString(id[:])
 	}
-	return strings.Join(names, ",")
+	return cmp.Or(strings.Join(names, ","), nobody)
 }
 
-// Parse reads the result of String.
+// Parse reads the result of String. An empty text has no voters.
 func Parse(text string) (v Voters, err error) {
 	if text == "" {
 		return v, nil
@@ -130,6 +168,9 @@ func Parse(text string) (v Voters, err error) {
 }
 
 func parseIDs(list string) (ids []nodeset.ID, err error) {
+	if list == nobody {
+		return nil, nil
+	}
 	for name := range strings.SplitSeq(list, ",") {
 		raw, err := hex.DecodeString(name)
 		if err != nil || len(raw) != len(nodeset.ID{}) {

@@ -3,7 +3,7 @@
 //
 // Each node turns its own [Evidence] about a peer into a contact, and reports that to the others. [Judge] combines the contacts:
 //
-//   - By default, the best one counts. A node that anybody reaches is alive.
+//   - Without the majority rule, the best one counts. A node that anybody reaches is alive.
 //   - Under the majority rule, a node is absent or gone only if a majority says so.
 //
 // The package has no I/O, no clock and no lock. Times are in milliseconds.

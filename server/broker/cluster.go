@@ -12,6 +12,7 @@ import (
 
 	"github.com/disqo/disqo/cluster"
 	"github.com/disqo/disqo/cluster/bind"
+	"github.com/disqo/disqo/cluster/quorum"
 	"github.com/disqo/disqo/replication"
 	"github.com/disqo/disqo/server/broker/certs"
 	"github.com/disqo/disqo/server/config"
@@ -39,6 +40,7 @@ func (b *Broker) OpenBus(cfg *config.Config) error {
 		LoopbackOnly: cfg.BusIsLoopbackOnly(), NodeTimeout: b.nodeTimeout, Log: b.Log, Network: b.Network,
 		OnChange: b.UpdateMembers, OnLink: func(nc net.Conn) { b.Node.Peers.AcceptLink(nc) },
 		OnStrangerForgotten: func(id string) { b.Node.Peers.ForgetHolder(id) },
+		OnAlone:             func(onlyItself bool) { b.Node.Peers.NoteAlone(onlyItself) },
 		Renew:               func(stale func(net.Conn) bool) { b.Node.Peers.RenewLinks(stale) },
 	})
 	return err
@@ -122,6 +124,9 @@ func LinkTLS(cfg *config.Config, log *slog.Logger) (func() *tls.Config, error) {
 	}, nil
 }
 
+// majorityRules has the values of cluster-require-majority.
+var majorityRules = map[string]quorum.Rule{"no": quorum.Never, "auto": quorum.FromThree, "yes": quorum.Always}
+
 // bus returns the functions that the node uses to reach other nodes. Those that need b.Cluster concern a peer, and the node has none
 // before OpenBus.
 func (b *Broker) bus(cfg *config.Config) *peers.Bus {
@@ -129,9 +134,11 @@ func (b *Broker) bus(cfg *config.Config) *peers.Bus {
 		Name:             cfg.ClusterName,
 		Zone:             cfg.Zone,
 		Joins:            len(cfg.Join)+len(b.Identity.Peers()) > 0,
+		Seeds:            cfg.Join,
+		IsNew:            b.Identity.IsNew(),
 		Dial:             b.dialPeer,
 		Probe:            func(id string, answered func()) { b.Cluster.Probe(id, answered) },
-		RequiresMajority: cfg.ClusterRequireMajority,
+		Rule:             majorityRules[cfg.ClusterRequireMajority],
 		Voters:           b.Identity.Voters(),
 		SaveVoters:       b.Identity.SetVoters,
 		Heard:            func(id, host string, port, busPort int) { b.Cluster.UpdateAddress(id, host, port, busPort) },
@@ -158,6 +165,9 @@ func (b *Broker) UpdateMembers() {
 	list := make([]peers.Peer, len(members))
 	for i, m := range members {
 		list[i] = peers.Peer{ID: m.ID, Zone: m.Zone, Failed: m.Failed, Leaving: m.Leaving, Replaced: m.Replaced}
+		if m.Host != "" {
+			list[i].Address = m.Address()
+		}
 	}
 	b.Node.SetPeers(list)
 }

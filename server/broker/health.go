@@ -14,19 +14,27 @@ import (
 
 // Sickness says why a node cannot work.
 type Sickness struct {
-	Name   string // one word, for INFO
-	Reason string // for people
+	Name    string // one word, for INFO
+	Reason  string // for people
+	Details string // what only authenticated clients may read; may be ""
+}
+
+// String returns the reason with its details.
+func (s *Sickness) String() string {
+	if s.Details == "" {
+		return s.Reason
+	}
+	return s.Reason + ": " + s.Details
 }
 
 var (
-	diskHangs       = &Sickness{"disk-hangs", "the disk of its append-only file does not respond"}
-	diskFull        = &Sickness{"disk-full", "the disk of its append-only file is full, and the space that it had reserved is used up"}
-	inboundBlocked  = &Sickness{"inbound-blocked", "the other nodes do not connect to it: a firewall blocks them, or they have forgotten it"}
-	outboundBlocked = &Sickness{"outbound-blocked", "it cannot connect to the other nodes, although they connect to it"}
-	noMajority      = &Sickness{"no-majority", peers.NoMajority}
-	recovering      = &Sickness{"recovering", "it is learning what the other nodes have done meanwhile"}
+	diskHangs       = &Sickness{Name: "disk-hangs", Reason: "the disk of its append-only file does not respond"}
+	diskFull        = &Sickness{Name: "disk-full", Reason: "the disk of its append-only file is full, and the space that it had reserved is used up"}
+	inboundBlocked  = &Sickness{Name: "inbound-blocked", Reason: "the other nodes do not connect to it: a firewall blocks them, or they have forgotten it"}
+	outboundBlocked = &Sickness{Name: "outbound-blocked", Reason: "it cannot connect to the other nodes, although they connect to it"}
+	recovering      = &Sickness{Name: "recovering", Reason: "it is learning what the other nodes have done meanwhile"}
 
-	removed = &Sickness{"removed", "the other nodes have removed it with CLUSTER FORGET, so its jobs are outdated; stop it, " +
+	removed = &Sickness{Name: "removed", Reason: "the other nodes have removed it with CLUSTER FORGET, so its jobs are outdated; stop it, " +
 		"or add it as an empty node with CLUSTER RESET HARD and CLUSTER MEET"}
 )
 
@@ -53,8 +61,9 @@ func (b *Broker) Sickness() *Sickness {
 		return sick
 	case b.Cluster != nil && b.Cluster.Removed():
 		return removed
-	case b.Node.Peers.LacksMajority():
-		return noMajority
+	}
+	if details, misses := b.Node.Peers.MissesMajority(); misses {
+		return &Sickness{Name: "no-majority", Reason: peers.NoMajority, Details: details}
 	}
 	return nil
 }
@@ -66,7 +75,11 @@ type doctor struct {
 	faultFrom time.Time // when the first fault of this sickness began
 	faultSeen time.Time // at the last check that found a fault
 	suspended bool      // the links are
-	minority  bool      // at the last check
+
+	// At the last check.
+	minority bool
+	inForce  bool   // the majority rule was
+	ruleGap  string // the name of Peers.RuleGap
 }
 
 // WatchHealth checks whether the node can work, until the broker ends. The first check is done when it returns.
@@ -115,6 +128,7 @@ func (d *doctor) check() {
 	}
 	d.suspended = suspend
 	d.logMajority()
+	d.logRule()
 	if fault == diskHangs || fault == diskFull {
 		b.eachClient(killIfAwaitsLog)
 	}
@@ -122,17 +136,34 @@ func (d *doctor) check() {
 
 // logMajority logs when the node has lost its majority, or has one again.
 func (d *doctor) logMajority() {
-	was := d.minority
-	d.minority = d.b.Node.Peers.LacksMajority()
-	switch {
-	case d.minority == was:
-	case d.minority:
-		d.b.Log.Warn("this node waits for a majority; this is normal just after a start, otherwise start the other nodes or fix the network; "+
-			"if they are lost for good, send CLUSTER RECOVER to one surviving node",
-			"voters", d.b.Node.Peers.Voters())
+	p := d.b.Node.Peers
+	switch details, misses := p.MissesMajority(); {
+	case misses && !d.minority:
+		d.minority = true
+		d.b.Log.Warn("this node has no majority, and refuses commands that add, deliver or change jobs", "reason", details, "voters", p.Voters())
 		d.b.eachClient((*Client).Wake) // waiting commands end
-	default:
-		d.b.Log.Info("this node has a majority", "voters", d.b.Node.Peers.Voters())
+	case d.minority && !p.LacksMajority():
+		d.minority = false
+		d.b.Log.Info("this node has a majority", "voters", p.Voters())
+	}
+}
+
+// logRule logs when the majority rule takes effect or ends, and why it does not protect the cluster.
+func (d *doctor) logRule() {
+	p := d.b.Node.Peers
+	if inForce := p.Voters() > 0; inForce != d.inForce && !p.LacksMajority() {
+		d.inForce = inForce
+		if inForce {
+			d.b.Log.Info("the majority rule is in force", "voters", p.Voters())
+		} else {
+			d.b.Log.Info("the majority rule is no longer in force")
+		}
+	}
+	if gap := p.RuleGap(); gap.Name != d.ruleGap {
+		d.ruleGap = gap.Name
+		if gap.Name != "" {
+			d.b.Log.Warn("in a network partition, both sides would work and run the same jobs; fix the reported reason", "reason", gap.Reason)
+		}
 	}
 }
 
@@ -140,7 +171,7 @@ func (d *doctor) logMajority() {
 func (d *doctor) findFault() (fault *Sickness, lasted time.Duration) {
 	b := d.b
 	if twin, ok := b.Cluster.Twin(); ok {
-		return &Sickness{cloneName, "it has the id of the running node at " + twin.String() +
+		return &Sickness{Name: cloneName, Reason: "it has the id of the running node at " + twin.String() +
 			"; stop it and empty its dir, or send it CLUSTER RESET HARD"}, 0
 	}
 	if b.Cluster.Removed() {

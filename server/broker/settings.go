@@ -52,7 +52,7 @@ func (b *Broker) Apply(name string, old, new *config.Config) error {
 	b.Node.AOF.SetReclaim(new.AutoAOFRewritePercentage, new.AutoAOFRewriteMinSize)
 	b.Node.Shards.SetNoEviction(new.MaxMemoryPolicy == "noeviction")
 	b.Node.Recovery.SetRepair(time.Duration(new.ReplaceLostAfter)*time.Second, new.ReplaceRate)
-	b.Node.Peers.RequireMajority(new.ClusterRequireMajority)
+	b.Node.Peers.SetRule(majorityRules[new.ClusterRequireMajority])
 	b.Node.Shards.SetMaxQueues(int64(new.MaxQueues))
 	b.Node.Shards.SetPolicy(new.JobPolicy())
 	b.Node.Queues.SetDefaults(new.DefaultReplicate, new.DefaultSync)

@@ -97,7 +97,7 @@ type Config struct {
 	ReplaceRate        int64  // bytes per second of new copies
 	ClusterNodeTimeout int    // milliseconds of silence after which a node is suspected to be down, 1 or more
 
-	ClusterRequireMajority bool   // a node works only while it reaches a majority
+	ClusterRequireMajority string // auto, yes or no
 	CommandScope           string // what commands without LOCAL or CLUSTER cover: "node" or "cluster"
 
 	Join                 []string // where to find the cluster: host[:port[@busport]], port 7711 by default; at most 64, sorted

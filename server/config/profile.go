@@ -14,9 +14,10 @@ const (
 // profiles has the defaults that each profile changes, by directive.
 var profiles = map[string]map[string]func(*Config){
 	profileDisque: {
-		"command-scope":    func(c *Config) { c.CommandScope = "node" },
-		"default-backoff":  func(c *Config) { c.DefaultBackoff = Backoff{} },
-		"default-onexpire": func(c *Config) { c.DefaultOnExpire = "drop" },
+		"cluster-require-majority": func(c *Config) { c.ClusterRequireMajority = "no" },
+		"command-scope":            func(c *Config) { c.CommandScope = "node" },
+		"default-backoff":          func(c *Config) { c.DefaultBackoff = Backoff{} },
+		"default-onexpire":         func(c *Config) { c.DefaultOnExpire = "drop" },
 	},
 }
 

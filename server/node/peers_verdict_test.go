@@ -6,6 +6,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/disqo/disqo/cluster/quorum"
 	"github.com/disqo/disqo/cluster/verdict"
 	"github.com/disqo/disqo/server/node/nodetest"
 	"github.com/disqo/disqo/server/node/peers"
@@ -72,7 +73,7 @@ func TestMinorityStopsBeforeTheOthersTakeOver(t *testing.T) {
 	t.Parallel()
 	c, leader, followers := nodetest.ElectedCluster(t)
 	for _, m := range c.Nodes {
-		m.Peers.RequireMajority(true)
+		m.Peers.SetRule(quorum.Always)
 		require.False(t, m.Peers.LacksMajority(), "switching it on interrupts nothing")
 	}
 	addWithRetry(leader, "q", 2)

@@ -166,7 +166,14 @@ func (a *pendingAdd) announce(spec *model.Spec, timeout unit.Millis, awaitsCopie
 // receiptGrace is how long a receipt may take beyond the timeout of an ADDJOB, which is meant for copies. It is in milliseconds.
 const receiptGrace = 1000
 
-const noMajorityText = "NOREPL This node cannot confirm the command, which may or may not take effect: " + peers.NoMajority
+// failForMajority answers a command that no majority has confirmed.
+func (a *pendingAdd) failForMajority() {
+	text := "NOREPL This node cannot confirm the command, which may or may not take effect: " + peers.NoMajority
+	if details, misses := a.s.Node.Peers.MissesMajority(); misses {
+		text += ": " + details
+	}
+	a.fail(text)
+}
 
 // awaitReceipt is Step for jobs that have their copies.
 func (a *pendingAdd) awaitReceipt() bool {
@@ -177,7 +184,7 @@ func (a *pendingAdd) awaitReceipt() bool {
 		return a.Step()
 	}
 	if over {
-		a.fail(noMajorityText)
+		a.failForMajority()
 	}
 	return over
 }
@@ -283,9 +290,9 @@ func (a *pendingAdd) failRefused() {
 // endIfHopeless ends the wait if the node has lost the majority or the timeout has passed. It reports whether it has.
 func (a *pendingAdd) endIfHopeless() bool {
 	s := a.s
-	if s.Node.Peers.LacksMajority() && s.forwarded == nil && !a.slot.InExec() {
+	if _, misses := s.Node.Peers.MissesMajority(); misses && s.forwarded == nil && !a.slot.InExec() {
 		a.Cancel()
-		a.fail(noMajorityText)
+		a.failForMajority()
 		return true
 	}
 	if s.Sickness() != nil && !s.Client.Killed.Load() {

@@ -29,7 +29,7 @@ func leavesNoTrace(cmd *Command) bool { return cmd.Name == "publish" || isStatel
 func (q *requests) deferCommand(cmd *Command, args, full [][]byte) bool {
 	s := q.s
 	unseen := cmd.IsAddJob || leavesNoTrace(cmd)
-	if !unseen || q.sent < len(q.line) || !s.mayHoldReply() || q.mayNeedRules(cmd) {
+	if !unseen || q.sent < len(q.line) || !s.mayHoldReply() || q.mayNeedRules(cmd) || q.awaitsVote(cmd) {
 		return false
 	}
 	if cmd.IsAddJob {

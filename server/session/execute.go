@@ -191,7 +191,7 @@ const keepIDs = 64
 // sickError is the error of a node that cannot work. It has the code for which clients go to another node.
 func (s *Session) sickError(sick *broker.Sickness) string {
 	s.Consumer.SendAway()
-	return "LEAVING This node cannot work, please connect to a different one: " + sick.Reason
+	return "LEAVING This node cannot work, please connect to a different one: " + sick.String()
 }
 
 // nextDatabase returns the prefix of the database that the next command uses. In MULTI, a queued SELECT has changed it already.

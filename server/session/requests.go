@@ -177,8 +177,8 @@ func (q *requests) dispatch(cmd *Command, args, full [][]byte) bool {
 		return false
 	case r == route.Local && waits && cmd.Name != "multi":
 		return q.deferCommand(cmd, args, full)
-	case r == route.Local && q.mayNeedRules(cmd):
-		q.push(route.AwaitsRules, cmd, args)
+	case r == route.Local && q.mayNeedRules(cmd), !waits && q.awaitsVote(cmd):
+		q.push(route.Undecided, cmd, args)
 	case r == route.Local:
 		s.runHere(cmd, args, full)
 	case waits || q.mayResumeMove(cmd) || !q.runIfGathered(r, cmd, args, full):
@@ -327,7 +327,7 @@ func (q *requests) advance() {
 			q.endFirst()
 		case r.wantsLoan > 0 && q.awaitsLoan(r):
 			return
-		case r.route == route.AwaitsRules:
+		case r.route == route.Undecided:
 			if !q.decideRoute(r) {
 				return
 			}
@@ -395,6 +395,8 @@ func (q *requests) tryHere(r *request, why sending) bool {
 	switch over := now >= q.until || s.stopped; {
 	case sick != nil:
 		q.failFirst(s.sickError(sick))
+	case !s.stopped && q.waitForVote(r):
+		return false
 	case s.Node.Peers.Standalone(), r.route == route.PrefersLeader && q.givesUpOnLeader(over):
 		q.run(r)
 	case over:

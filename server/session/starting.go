@@ -1,9 +1,14 @@
 package session
 
-import "github.com/disqo/disqo/server/session/route"
+import (
+	"github.com/disqo/disqo/server/command/catalog"
+	"github.com/disqo/disqo/server/session/route"
+	"github.com/disqo/disqo/store/unit"
+)
 
 // A node that has just started may lack the settings of queues, which decide where a job is added and whether it is delivered.
-// So commands that depend on them wait, with the route route.AwaitsRules.
+// So commands that depend on them wait, with the route route.Undecided. All commands about jobs do so while a vote is under way, as after
+// a start or a freeze.
 
 // rulesGrace is how long a node that can reach its peers may need to get the settings, in milliseconds. A shorter timeout does not
 // end a command before.
@@ -19,16 +24,52 @@ func (q *requests) mayNeedRules(cmd *Command) bool {
 	return usesRules && s.Node.Leader.AwaitsRulesUntil() != 0
 }
 
-// decideRoute goes on with the first request, whose route is route.AwaitsRules. It returns false if the request must wait.
+// Times in milliseconds.
+const (
+	voteStep  = 100  // between two looks at a vote
+	voteGrace = 1300 // how long after its timeout a command still waits for a vote
+	voteMax   = 6000 // a vote takes longer only if the links are too slow for the majority rule
+)
+
+const errNoVote = "LEAVING This node still waits for a majority, so the command was not executed; please connect to a different one"
+
+// awaitsVote reports whether a new command must wait until a majority backs this node.
+func (q *requests) awaitsVote(cmd *Command) bool {
+	const aboutJobs = catalog.Write | catalog.NamesQueue | catalog.NamesJobs | catalog.AllQueues
+	usesJobs := cmd.Flags&aboutJobs != 0 || cmd.Lists != route.NoLists || cmd.AsksNodes
+	return usesJobs && cmd.Flags&catalog.Admin == 0 && q.s.forwarded == nil && q.s.Node.Peers.AwaitsMajority()
+}
+
+// waitForVote lets the first request wait if a vote is under way, and reports whether it does.
+func (q *requests) waitForVote(r *request) bool {
+	longest := unit.Millis(voteMax)
+	if r.timeout != 0 {
+		longest = min(longest, r.timeout+voteGrace)
+	}
+	now := q.s.Node.Clock.Now()
+	if now >= r.began+longest || !q.awaitsVote(r.cmd) {
+		return false
+	}
+	q.until = now + voteStep
+	return true
+}
+
+// decideRoute goes on with the first request, whose route is route.Undecided. It returns false if the request must wait.
 func (q *requests) decideRoute(r *request) bool {
 	s := q.s
-	if sick := s.Sickness(); sick != nil {
+	switch sick, writes := s.Sickness(), r.cmd.Flags&catalog.Write != 0; {
+	case sick != nil && writes:
 		q.failFirst(s.sickError(sick))
+		return true
+	case !s.stopped && q.waitForVote(r):
+		return false
+	case writes && q.awaitsVote(r.cmd):
+		q.giveUpOnVote(r)
 		return true
 	}
 	mustRun := s.stopped && !r.cmd.IsGetJob
 	q.until = s.Node.Leader.AwaitsRulesUntil()
-	if q.until != 0 && !mustRun {
+	if q.until != 0 && r.usesRules() && !mustRun {
 		return q.giveUpOnRules(r)
 	}
 	if r.cmd.IsExec {
@@ -41,6 +82,21 @@ func (q *requests) decideRoute(r *request) bool {
 		q.run(r)
 	}
 	return true
+}
+
+// usesRules is mayNeedRules for a command that waits already.
+func (r *request) usesRules() bool { return r.cmd.IsAddJob || r.cmd.IsGetJob || r.tx != nil }
+
+// giveUpOnVote ends the first request. A consumer whose timeout has passed gets no error.
+func (q *requests) giveUpOnVote(r *request) {
+	s := q.s
+	timedOut := r.timeout != 0 && s.Node.Clock.Now() >= r.began+r.timeout
+	if r.cmd.IsAddJob || !timedOut {
+		s.Consumer.SendAway()
+		q.failFirst(errNoVote)
+		return
+	}
+	q.endEmpty(r)
 }
 
 // giveUpOnRules ends the first request if its timeout has passed and the settings are not about to come. It reports whether it has.
@@ -62,9 +118,14 @@ func (q *requests) giveUpOnRules(r *request) bool {
 		q.failFirst(errNoRules)
 		return true
 	}
+	q.endEmpty(r)
+	return true
+}
+
+// endEmpty tells a consumer that it gets no job.
+func (q *requests) endEmpty(r *request) {
 	if !r.silent {
-		s.Reply.NullArray()
+		q.s.Reply.NullArray()
 	}
 	q.endFirst()
-	return true
 }

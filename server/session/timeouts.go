@@ -47,7 +47,7 @@ func (q *requests) deadline() unit.Millis {
 		return 0
 	}
 	r := q.line[0]
-	if r.timeout == 0 || r.phase == awaitsElement || r.route == route.AwaitsRules {
+	if r.timeout == 0 || r.phase == awaitsElement || r.route == route.Undecided {
 		return 0
 	}
 	timeout := r.timeout
@@ -86,7 +86,7 @@ func (q *requests) timeOutFirst() bool {
 		q.endTimedOutWait(r)
 	case forwarded:
 		q.failFirst(errAddUnanswered)
-	case r.route == route.PrefersLeader && s.Sickness() == nil:
+	case r.route == route.PrefersLeader && s.Sickness() == nil && !s.Node.Peers.LacksMajority():
 		q.run(r)
 	default:
 		q.failFirst(errAddUnsent)

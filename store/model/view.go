@@ -55,10 +55,10 @@ type View struct {
 	Complete  bool      // this node has all jobs that it ever had
 	Departure Departure // of this node
 
-	ByMajority bool // the majority rule is on
+	ByMajority bool // the majority rule is in force
 	Minority   bool // it is, and this node has no majority: it delivers no job, and takes none over
 
-	// NeedsLeavers says that the rule is on, and the reachable nodes that stay are too few for a majority of copies. Meanwhile leaving
+	// NeedsLeavers says that the rule is in force, and the reachable nodes that stay are too few for a majority of copies. Meanwhile leaving
 	// nodes keep their copies, take new ones, and count as Reachable.
 	NeedsLeavers bool
 

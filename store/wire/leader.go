@@ -36,7 +36,7 @@ type Lead struct {
 	Slow      bool // it has stalled again and again, so another node should lead
 	DiskFull  bool // so it takes no copies
 	Contacts  Contacts
-	Voters    string // the nodes whose majority it needs, as package quorum writes them; "": none
+	Voters    string // the nodes whose majority it needs, as package quorum writes them; "": it does not have the majority rule
 
 	KnowsStages bool // always true; a reader ignores Deferred without it
 	HasBacklog  bool // it holds too many jobs for the first stage

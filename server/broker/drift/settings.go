@@ -10,8 +10,6 @@ import (
 	"github.com/disqo/disqo/server/config"
 )
 
-var yesNo = map[bool]string{true: "yes", false: "no"}
-
 // directives are those that settingsOf can return.
 var directives = []string{
 	"beanstalk-user", "cluster-node-timeout", "cluster-require-majority", "command-scope", "databases",
@@ -42,7 +40,7 @@ func secret(directive, value string) setting {
 // with another cluster-name or cluster-secret never get a link, and package cluster reports them.
 func settingsOf(c *config.Config) []setting {
 	list := []setting{
-		public("cluster-require-majority", yesNo[c.ClusterRequireMajority]),
+		{key: "majority-rule", directive: "cluster-require-majority", value: c.ClusterRequireMajority},
 		public("cluster-node-timeout", strconv.Itoa(c.ClusterNodeTimeout)),
 		public("replace-lost-after", strconv.Itoa(c.ReplaceLostAfter)),
 		public("default-backoff", c.DefaultBackoff.String()),

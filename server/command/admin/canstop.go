@@ -99,7 +99,8 @@ func explainSilence(s *session.Session, silent []string) (reasons []string) {
 		if slices.Contains(linked, id) {
 			reasons = append(reasons, "node "+id+" is loading, catching up or too slow to answer")
 		} else {
-			reasons = append(reasons, "node "+id+" does not answer (verdict: "+s.Node.Peers.State(id).Verdict.String()+")")
+			reasons = append(reasons, "node "+id+" does not answer (verdict: "+s.Node.Peers.State(id).Verdict.String()+
+				"): start it, or send CLUSTER FORGET "+id+" if it is gone for good")
 		}
 	}
 	return reasons
@@ -145,7 +146,7 @@ func unsettledState(s *session.Session, expected string) string {
 		return "has no working link to node " + p.Names(unlinked)[0][:shortID]
 	case v.Role != model.Leader && v.Role != model.Follower, v.Deferred != "":
 		return "is waiting for a leader"
-	case v.ByMajority && !p.VotersAre(members):
+	case !p.VotersAre(members):
 		return "is waiting for a change of the voters"
 	case slices.ContainsFunc(members, isNeeded):
 		return "would lose its majority"

@@ -3,6 +3,7 @@ package admin
 import (
 	"github.com/disqo/disqo/cluster"
 	"github.com/disqo/disqo/server/internal/fault"
+	"github.com/disqo/disqo/server/node/peers"
 	"github.com/disqo/disqo/server/session"
 )
 
@@ -18,6 +19,10 @@ const (
 // mayRemove reports whether the majority rule allows the removal of a node. If not, it replies with the reason.
 func mayRemove(s *session.Session, id string) bool {
 	err := checkRemoval(s, id)
+	if err != nil { // an earlier removal may still be under way
+		s.Node.Waits.DeadlineIn(peers.ChangeTime).Poll(func() bool { return !s.Node.Peers.ShedsVoters() })
+		err = checkRemoval(s, id)
+	}
 	if err == nil && s.Node.Peers.MayVote(id) {
 		err = agreeOnRemoval(s, id)
 	}

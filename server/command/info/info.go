@@ -109,11 +109,13 @@ func infoServer(s *session.Session, p func(string, any)) {
 	p("hz", s.Config.Get().HZ)
 	p("executable", executable)
 	p("config_file", s.Config.File())
-	health := cmp.Or(s.Node.Peers.Impairment(), "ok")
+	health := s.Node.Peers.Impairment()
 	if sick := s.Sickness(); sick != nil {
-		health = sick.Name
+		health.Name = sick.Name
+		health.Reason = sick.String()
 	}
-	p("health", health)
+	p("health", cmp.Or(health.Name, "ok"))
+	p("health_reason", health.Reason)
 }
 
 func infoClients(s *session.Session, p func(string, any)) {

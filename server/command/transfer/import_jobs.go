@@ -47,7 +47,7 @@ func (c *importCall) addJobs(jobs []*importItem) error {
 	markExempt(c.s, jobs)
 	n := c.s.Node
 	switch {
-	case n.Leader.AwaitsRulesUntil() != 0 && !c.dryRun: // the settings decide where a job is added
+	case (n.Leader.AwaitsRulesUntil() != 0 || n.Peers.AwaitsMajority()) && !c.dryRun: // the settings decide where a job is added
 		postponeItems(jobs)
 		return nil
 	case n.Peers.Standalone():

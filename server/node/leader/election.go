@@ -96,6 +96,7 @@ func (l *Leader) electionFacts(now unit.Millis, v *model.View) election.Facts {
 	f := election.Facts{Now: now, ID: l.peers.Self.NodeID(), Zone: l.peers.Bus.Zone, Fitness: l.fitness(now, v), Slow: l.stalls.Slow(now), Members: len(l.members)}
 	l.candidates = slices.Grow(l.candidates, len(l.members))
 	f.Peers = l.candidates
+	f.Alone = l.peers.JoinsOnlyItself()
 	f.Busy = l.shards.HasLongWork() || l.shards.IsRemoving()
 	if l.peers.Links != nil {
 		f.Timeout = unit.Millis(l.peers.Bus.Timeout().Milliseconds())
@@ -161,6 +162,8 @@ func (l *Leader) takeRole(f *election.Facts, d *peers.Draft) {
 		l.gather.expected = l.gather.expected || l.awaitsSurvivors(f.Now)
 		if v.ByMajority {
 			l.leadByMajority(f.Now, d)
+		} else {
+			l.foundVoters(f.Now, d)
 		}
 		v.Role = model.Elect
 		if l.serving || planted.Is(planted.EagerLeader) {

@@ -130,9 +130,10 @@ func (l *Leader) Refresh() {
 	now := l.clock.Now()
 	old := l.peers.View()
 	l.doubtAfterStall(now, old)
+	awaited := l.peers.AwaitsMajority()
 	d := l.peers.Observe(now, l.statusOf)
 	l.setMembers(d.Members)
-	changed := l.elect(now, old, d) || d.View.Minority != old.Minority
+	changed := l.elect(now, old, d) || d.View.Minority != old.Minority || l.peers.AwaitsMajority() != awaited
 	l.peers.Publish(now, d)
 	l.checkedAt.Store(int64(now))
 	l.sendStatus(now, d)

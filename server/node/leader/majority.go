@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/disqo/disqo/cluster/quorum"
+	"github.com/disqo/disqo/cluster/verdict"
 	"github.com/disqo/disqo/server/node/peers"
 	"github.com/disqo/disqo/store/nodeset"
 	"github.com/disqo/disqo/store/unit"
@@ -17,20 +18,44 @@ type voting struct {
 	survivorsBy unit.Millis  // when awaitsSurvivors ends, ms
 }
 
-// backsFollowers reports whether a peer has been linked with all followers for long enough to back them. If it became a voter earlier,
-// they could lose their majority.
-func (m *member) backsFollowers(now unit.Millis, members []*member) bool {
+// lives reports whether a peer works with this leader, and backs it.
+func (m *member) lives(now unit.Millis) bool {
+	return m.served && m.answers && now < m.BacksUntil && m.status.Fitness < wire.Ending
+}
+
+// isLinkedWithFollowers reports whether a peer has links to and from all followers.
+func (m *member) isLinkedWithFollowers(members []*member) bool {
 	linked := func(from, to *member) bool {
 		contact, known := from.status.Contacts.With(to.ID)
 		return known && contact == wire.ContactLinked
 	}
 	unlinked := func(o *member) bool { return o != m && o.answers && !(linked(m, o) && linked(o, m)) }
-	if m.status == nil || slices.ContainsFunc(members, unlinked) {
+	return m.status != nil && !slices.ContainsFunc(members, unlinked)
+}
+
+// backsFollowers reports whether a peer has been linked with all followers for long enough to back them. If it became a voter earlier,
+// they could lose their majority.
+func (m *member) backsFollowers(now unit.Millis, members []*member) bool {
+	if !m.isLinkedWithFollowers(members) {
 		m.linkedFrom = 0
 		return false
 	}
 	m.linkedFrom = cmp.Or(m.linkedFrom, now)
 	return now-m.linkedFrom >= peers.BackingLasts
+}
+
+// foundVoters puts the rule in force as soon as enough nodes work with this leader, and no running node lacks the rule. Members that are
+// down get no vote, or the next restart could cost the majority.
+func (l *Leader) foundVoters(now unit.Millis, d *peers.Draft) {
+	lacksRule := func(m *member) bool { return m.status != nil && m.status.Voters == "" }
+	if d.Rule != quorum.FromThree || !l.serving || d.View.IsLeaving() || slices.ContainsFunc(l.members, lacksRule) {
+		return
+	}
+	stays := func(m *member) bool { return d.View.Members().Has(m.Number) && !m.leaves && !m.Leaving }
+	founders := idsOf(l.members, func(m *member) bool { return stays(m) && m.lives(now) && m.isLinkedWithFollowers(l.members) })
+	if next, ok := d.Voters.Found(append(founders, l.term.leader), 1+len(idsOf(l.members, stays)), l.term.since); ok {
+		d.SetVoters(next)
+	}
 }
 
 // leadByMajority lets the leader serve only while a majority follows it, and has offered its elements.
@@ -59,7 +84,7 @@ func (l *Leader) planVoters(now unit.Millis, d *peers.Draft) quorum.Plan {
 		plan.Joining = append(plan.Joining, self)
 	}
 	for _, m := range l.members {
-		lives := m.served && m.answers && now < m.BacksUntil && m.status.Fitness < wire.Ending
+		lives := m.lives(now)
 		if lives {
 			plan.Living = append(plan.Living, m.ID)
 		}
@@ -71,6 +96,8 @@ func (l *Leader) planVoters(now unit.Millis, d *peers.Draft) quorum.Plan {
 		case m.gone && m.leaves, m.gone && d.IsReplaced(m.ID):
 		case m.leaves:
 			plan.Leaving = append(plan.Leaving, m.ID)
+		case m.Verdict >= verdict.Absent:
+			plan.Absent = append(plan.Absent, m.ID)
 		default:
 			plan.Staying = append(plan.Staying, m.ID)
 		}
@@ -84,6 +111,11 @@ func (l *Leader) planVoters(now unit.Millis, d *peers.Draft) quorum.Plan {
 // has just failed still seems to live.
 func (l *Leader) stepVoters(d *peers.Draft, plan quorum.Plan, informed []nodeset.ID) {
 	wanted := plan.Voters()
+	endsRule := d.Rule == quorum.FromThree && len(wanted) < quorum.Fewest
+	if endsRule && len(wanted)+l.countNewcomers(wanted) >= quorum.Fewest {
+		wanted = d.Voters.New // a replacement must not interrupt the rule
+		endsRule = false
+	}
 	losesVote := func(id nodeset.ID) bool { return !slices.Contains(wanted, id) }
 	if !slices.ContainsFunc(plan.Leaving, losesVote) {
 		l.proposed = nil
@@ -92,9 +124,18 @@ func (l *Leader) stepVoters(d *peers.Draft, plan quorum.Plan, informed []nodeset
 		d.SetVoters(next)
 		return
 	}
-	if next, ok := d.Voters.Step(wanted, informed, l.term.since); ok {
+	next, ok := d.Voters.Step(wanted, informed, l.term.since)
+	if !ok && endsRule {
+		next, ok = d.Voters.Lift(informed, l.term.since)
+	}
+	if ok {
 		d.SetVoters(next)
 	}
+}
+
+// countNewcomers returns how many peers will probably get a vote soon.
+func (l *Leader) countNewcomers(voters []nodeset.ID) int {
+	return len(idsOf(l.members, func(m *member) bool { return !m.gone && !m.leaves && !m.Leaving && !slices.Contains(voters, m.ID) }))
 }
 
 // awaitsSurvivors reports whether this node has just regained its majority, and a peer is about to. That peer may have the only copies

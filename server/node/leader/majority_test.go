@@ -7,6 +7,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/disqo/disqo/cluster/quorum"
 	"github.com/disqo/disqo/server/node/nodetest"
 	"github.com/disqo/disqo/server/node/peers"
 )
@@ -22,7 +23,7 @@ func votingCluster(t *testing.T, voters, spare int) (*nodetest.Cluster, []*nodet
 		m.SetPeers(nil)
 	}
 	for _, m := range n {
-		m.Peers.RequireMajority(true)
+		m.Peers.SetRule(quorum.Always)
 	}
 	c.Run(votersSettle)
 	at := slices.IndexFunc(n, func(m *nodetest.Node) bool { return m.Leader.Leads() })
@@ -226,7 +227,7 @@ func TestRecoveryIsRefusedWhileNodesMayLive(t *testing.T) {
 	delete(c.Broken, [2]*nodetest.Node{n[1], n[0]})
 	c.Run(votersSettle)
 	refused("has no link to it")
-	n[0].Peers.RequireMajority(false)
+	n[0].Peers.SetRule(quorum.Never)
 	refused("is off")
 }
 
@@ -236,9 +237,9 @@ func TestSwitchingTheRuleOffAndOnRecovers(t *testing.T) {
 	isolate(n[:3]...)
 	c.Run(votersSettle)
 	setRoster(n[3:])
-	for _, on := range []bool{false, true} { // faster than any message
+	for _, rule := range []quorum.Rule{quorum.Never, quorum.Always} { // faster than any message
 		for _, m := range n[3:] {
-			m.Peers.RequireMajority(on)
+			m.Peers.SetRule(rule)
 		}
 	}
 	requireVoters(t, 2, n[3:]...)
@@ -268,13 +269,13 @@ func TestNodeWithoutAVoteIsNoticed(t *testing.T) {
 	c.Run(time.Minute)
 	require.Equal(t, len(living), n[0].Peers.Voters())
 	require.False(t, n[0].Peers.VotersAre(living))
-	require.Equal(t, "no-vote", n[3].Peers.Impairment())
-	require.Empty(t, n[0].Peers.Impairment())
+	require.Equal(t, "no-vote", n[3].Peers.Impairment().Name)
+	require.Empty(t, n[0].Peers.Impairment().Name)
 
 	setRoster(n, n[2])
 	c.Run(votersSettle)
 	require.True(t, n[0].Peers.VotersAre(living))
-	require.Empty(t, n[3].Peers.Impairment())
+	require.Empty(t, n[3].Peers.Impairment().Name)
 }
 
 func TestMissingLinkIsNoticed(t *testing.T) {
@@ -282,11 +283,11 @@ func TestMissingLinkIsNoticed(t *testing.T) {
 	c, n := votingCluster(t, 3, 0)
 	c.Broken[[2]*nodetest.Node{n[1], n[2]}] = c.Now
 	c.Run(5 * time.Second)
-	require.Empty(t, n[1].Peers.Impairment())
+	require.Empty(t, n[1].Peers.Impairment().Name)
 	c.Run(time.Minute)
-	require.Equal(t, "unlinked", n[1].Peers.Impairment())
-	require.Empty(t, n[0].Peers.Impairment())
+	require.Equal(t, "unlinked", n[1].Peers.Impairment().Name)
+	require.Empty(t, n[0].Peers.Impairment().Name)
 	clear(c.Broken)
 	c.Run(time.Second)
-	require.Empty(t, n[1].Peers.Impairment())
+	require.Empty(t, n[1].Peers.Impairment().Name)
 }

@@ -5,7 +5,8 @@
 //	self.go       this node
 //	view.go       how a view is made: Observe, then the election of package leader, then Publish
 //	verdict.go    which peers are gone
-//	majority.go   whether a majority backs this node
+//	voters.go     whose majority this node needs, if any
+//	majority.go   whether that majority backs this node
 //	ready.go      whether clients should use other nodes
 //	zones.go      the nodes of each zone
 //	changes.go    what package recovery must still react to

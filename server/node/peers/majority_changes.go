@@ -6,7 +6,9 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"time"
 
+	"github.com/disqo/disqo/cluster/quorum"
 	"github.com/disqo/disqo/cluster/verdict"
 	"github.com/disqo/disqo/store/nodeset"
 	"github.com/disqo/disqo/store/unit"
@@ -15,21 +17,56 @@ import (
 
 // This file checks what an operator's commands would do to the majority, and recovers one that is lost for good.
 
-// KeepsMajorityWithout reports whether the other living nodes are a majority if this node or a peer stops. It is true without the
-// majority rule.
+// KeepsMajorityWithout reports whether the other living nodes are a majority if this node or a peer stops. It is true while the
+// majority rule is not in force.
 func (p *Peers) KeepsMajorityWithout(id nodeset.ID) bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	return !p.majority.required || p.majority.voters.IsMajority(without(p.livingNodes(), id))
+	return !p.majority.inForce() || p.majority.voters.IsMajority(without(p.livingNodes(), id))
 }
 
-// VotersAre reports whether exactly these nodes vote, and no change is under way.
+// VotersAre reports whether these nodes have the voters that they should have, and no change is under way. They are the members.
 func (p *Peers) VotersAre(ids []string) bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	voters := p.majority.voters
-	lacksVote := func(id string) bool { return !voters.Has(ParseID(id)) }
-	return len(voters.Old) == len(ids) && len(voters.New) == len(ids) && !slices.ContainsFunc(ids, lacksVote)
+	mj := &p.majority
+	isExempt := func(m *member) bool { return m.status != nil && m.status.Voters == "" }
+	switch {
+	case mj.rule == quorum.Never, slices.ContainsFunc(p.ordered, isExempt): // such a peer may lead, or be needed for a step
+		return true
+	case mj.rule == quorum.FromThree && len(ids) < quorum.Fewest:
+		return !mj.inForce()
+	}
+	lacksVote := func(id string) bool { return !mj.voters.Has(ParseID(id)) }
+	return len(mj.voters.Old) == len(ids) && len(mj.voters.New) == len(ids) && !slices.ContainsFunc(ids, lacksVote)
+}
+
+// ChangeTime is how long a change of the voters may take, including the election of a new leader.
+const ChangeTime = 5 * time.Second
+
+// ShedsVoters reports whether the leader is about to take away the vote of a node that has left, or to lift the rule.
+func (p *Peers) ShedsVoters() bool {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	mj := &p.majority
+	if !mj.named.Exist() || p.LacksMajority() {
+		return false
+	}
+	living := p.livingNodes()
+	hasLeft := func(id nodeset.ID) bool {
+		return !slices.Contains(living, id) && (p.members[id] == nil || p.members[id].Leaving)
+	}
+	tooFew := mj.rule == quorum.FromThree && len(mj.named.New) < quorum.Fewest
+	return tooFew || mj.named.AreChanging() || slices.ContainsFunc(mj.named.New, hasLeft)
+}
+
+// IsNeededToVote reports whether this node has a majority, but the living peers that stay in the cluster are none.
+func (p *Peers) IsNeededToVote() bool {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	leaves := func(id nodeset.ID) bool { return p.members[id] == nil || p.members[id].Leaving }
+	staying := slices.DeleteFunc(p.livingNodes(), leaves)
+	return len(staying) > 0 && p.majority.inForce() && !p.LacksMajority() && !p.majority.voters.IsMajority(staying)
 }
 
 // CheckRemoval returns an error if the removal of this node or a peer would cost the other living nodes their majority. A removed node
@@ -38,10 +75,10 @@ func (p *Peers) CheckRemoval(id string) error {
 	p.node.UpdateView()
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	voters := p.majority.voters
+	voters := p.majority.named
 	living := p.livingNodes()
 	others := without(living, ParseID(id))
-	if voters.Version == 0 || len(others) == 0 || len(others) == len(living) || !voters.IsMajority(living) {
+	if !voters.Exist() || len(others) == 0 || len(others) == len(living) || !voters.IsMajority(living) {
 		return nil
 	}
 	if !voters.IsMajority(others) {
@@ -66,11 +103,11 @@ type removal struct {
 	until    unit.Millis // ms
 }
 
-// MayVote reports whether the majority rule is on, and a node is this one or a living peer.
+// MayVote reports whether the majority rule is in force, and a node is this one or a living peer.
 func (p *Peers) MayVote(id string) bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	return p.majority.required && slices.Contains(p.livingNodes(), ParseID(id))
+	return p.majority.inForce() && slices.Contains(p.livingNodes(), ParseID(id))
 }
 
 // AnnounceRemoval keeps CheckRemoval from relying on a living node, for removalLasts or until WithdrawRemoval.
@@ -132,11 +169,13 @@ func (p *Peers) RecoverMajority() (lost []string, err error) {
 	defer p.mu.Unlock()
 	mj := &p.majority
 	switch {
-	case !mj.required:
+	case mj.rule == quorum.Never:
 		return nil, errors.New("there is nothing to recover: cluster-require-majority is off")
+	case !mj.inForce():
+		return nil, errors.New("there is nothing to recover: this node needs no majority at the moment")
 	case !p.LacksMajority():
 		return nil, errors.New("there is nothing to recover: this node has a majority")
-	case len(p.ordered) == 0 && mj.voters.Version == 0:
+	case p.seeksCluster(p.ordered):
 		return nil, errors.New("this node has not joined a cluster yet: send the command to a node that was a member")
 	}
 	survivors, lost, err := p.findSurvivors()

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/disqo/disqo/cluster/admission"
+	"github.com/disqo/disqo/cluster/quorum"
 	"github.com/disqo/disqo/cluster/verdict"
 	"github.com/disqo/disqo/replication"
 	"github.com/disqo/disqo/server/node/clock"
@@ -31,13 +32,16 @@ type Bus struct {
 	Zone string
 	// Joins says that the node expects peers. It serves no list until it has found them, or Timeout has passed.
 	Joins bool
+	// Seeds has the addresses of the directive join. IsNew says that the node has no memory of an earlier run.
+	Seeds []string
+	IsNew bool
 	// Dial opens a connection to a peer.
 	Dial func(ctx context.Context, id string) (net.Conn, error)
 	// Probe pings a peer by gossip, and calls answered if it answers. It must not block. It may be nil.
 	Probe func(id string, answered func())
-	// RequiresMajority says that the node starts with the majority rule; see Peers.RequireMajority.
-	RequiresMajority bool
-	// Voters is what SaveVoters got last, before the node started. SaveVoters must not block.
+	// Rule is the majority rule with which the node starts; see Peers.SetRule.
+	Rule quorum.Rule
+	// Voters is what SaveVoters got last. SaveVoters must not block.
 	Voters     string
 	SaveVoters func(voters string)
 	// Heard is called when a peer says its address. It may be nil.
@@ -62,6 +66,7 @@ type Bus struct {
 // Peer is another node of the cluster.
 type Peer struct {
 	ID      string
+	Address string // for clients; "" if it is unknown
 	Zone    string // "" if it has none
 	Failed  bool   // the cluster says that it is dead
 	Leaving bool   // it leaves the cluster and takes no copies
@@ -95,7 +100,8 @@ type Options struct {
 	Receive func(from nodeset.ID, session uint64, kind byte, payloads ...[]byte)
 }
 
-// Peers are the other nodes and the links to them. All methods are safe for concurrent use, and the exported fields are set only by New.
+// Peers are the other nodes and the links to them. All methods are safe for concurrent use, and the exported fields are set only by New,
+// apart from Bus.Voters.
 type Peers struct {
 	Self     Self
 	Bus      Bus

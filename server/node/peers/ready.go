@@ -15,15 +15,25 @@ const (
 	cutOffWait   = 2000   // a node is unready if it has not reached a living leader for this time
 	voteWait     = 15_000 // a new member is unready for at most this time while it has no vote
 	unlinkedWait = 15_000 // a missing link to a living member shows in the health after this time
+	ruleGapWait  = 2000   // the same for a majority rule that is not in force
 )
 
 // readiness has the reasons for which clients should use other nodes. Times are in milliseconds; 0 means that a reason does not apply.
 type readiness struct {
-	aloneUntil    atomic.Int64
-	cutOffSince   atomic.Int64
-	voteDueBy     atomic.Int64
-	unlinkedSince atomic.Int64 // only for Impairment
-	expectsPeers  bool         // it was started with peers or join, and has reached none; under Peers.mu
+	aloneUntil  atomic.Int64
+	cutOffSince atomic.Int64
+	voteDueBy   atomic.Int64
+	onlyItself  atomic.Bool // see NoteAlone
+
+	// Only for Impairment.
+	unlinkedSince atomic.Int64
+	ruleGapSince  atomic.Int64
+	ruleGap       atomic.Pointer[Impairment]
+
+	// Under Peers.mu.
+	expectsPeers bool        // it was started with peers or join, and has heard from none
+	expectsFrom  unit.Millis // since when it looks for them
+	mayBeFirst   bool        // see NoteAlone
 }
 
 // Unready returns why the node cannot serve clients for lack of other nodes, or "" if it can.
@@ -45,38 +55,70 @@ func (p *Peers) Unready() string {
 // is bounded, because a node may get no vote for as long as a voter is down.
 func (p *Peers) AwaitsVote() bool { return p.clock.Now() < unit.Millis(p.readiness.voteDueBy.Load()) }
 
-// Impairment returns one word if this node has not been a full member for some time, or else "". Such a node keeps working, but the
-// cluster may not survive the next failure.
-func (p *Peers) Impairment() string {
+// Impairment is a state in which a node refuses no command, but the cluster may not survive the next failure.
+type Impairment struct {
+	Name   string // one word, for INFO; "" if there is none
+	Reason string // for people
+}
+
+// The names of the impairments that mean that the majority rule does not protect the cluster.
+const (
+	partialRule = "majority-rule-partial"
+	pendingRule = "majority-rule-pending"
+)
+
+// Impairment returns the most serious impairment of this node, if it has one.
+func (p *Peers) Impairment() Impairment {
 	now := p.clock.Now()
-	if since := unit.Millis(p.readiness.unlinkedSince.Load()); since != 0 && now-since >= unlinkedWait {
-		return "unlinked"
+	r := &p.readiness
+	switch unlinked, voteDue := unit.Millis(r.unlinkedSince.Load()), unit.Millis(r.voteDueBy.Load()); {
+	case p.AwaitsMajority():
+		return Impairment{"voting", "it waits until a majority of the nodes backs it, and so do its commands"}
+	case unlinked != 0 && now-unlinked >= unlinkedWait:
+		return Impairment{"unlinked", "it has no link to a living member; repair the network"}
+	case voteDue != 0 && now >= voteDue && !p.Self.Leaving():
+		return Impairment{"no-vote", "it has no vote under the majority rule; repair missing links, and start or forget the nodes that are down"}
 	}
-	if due := unit.Millis(p.readiness.voteDueBy.Load()); due != 0 && now >= due && !p.Self.Leaving() {
-		return "no-vote"
+	return p.RuleGap()
+}
+
+// RuleGap returns why the majority rule has not protected the cluster for some time although it should, or else the zero value.
+func (p *Peers) RuleGap() Impairment {
+	gap := p.readiness.ruleGap.Load()
+	if since := unit.Millis(p.readiness.ruleGapSince.Load()); gap == nil || since == 0 || p.clock.Now()-since < ruleGapWait {
+		return Impairment{}
 	}
-	return ""
+	return *gap
+}
+
+// noteRuleGap is called with each new view, under Peers.mu.
+func (r *readiness) noteRuleGap(now unit.Millis, gap Impairment) {
+	if gap.Name == "" {
+		r.ruleGapSince.Store(0)
+		r.ruleGap.Store(nil)
+		return
+	}
+	r.ruleGap.Store(new(gap))
+	r.ruleGapSince.CompareAndSwap(0, int64(now))
 }
 
 // reviewOwnVote is called with each new view, under Peers.mu.
 func (p *Peers) reviewOwnVote(now unit.Millis) {
-	voters := p.majority.voters
+	voters := p.majority.named
 	self := p.Self.NodeID()
-	if voters.Version == 0 || voters.Has(self) {
+	if !voters.Exist() || voters.Has(self) {
 		p.readiness.voteDueBy.Store(0)
 	} else {
 		p.readiness.voteDueBy.CompareAndSwap(0, int64(now+voteWait))
 	}
 }
 
-// NoMajority explains LacksMajority to users.
-const NoMajority = "it does not reach a majority of the nodes, and cluster-require-majority is on"
-
 // ExpectPeers is called when the node begins to look for its peers.
 func (p *Peers) ExpectPeers() {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.readiness.expectsPeers = p.Bus.Joins
+	p.readiness.expectsFrom = p.clock.Now()
 	if p.Bus.Joins {
 		p.readiness.aloneUntil.Store(int64(p.clock.Now() + aloneWait))
 	}
@@ -85,7 +127,6 @@ func (p *Peers) ExpectPeers() {
 // review is called with each new view, under Peers.mu.
 func (r *readiness) review(now unit.Millis, members []*member, v *model.View) {
 	if slices.ContainsFunc(members, func(m *member) bool { return m.contact == wire.ContactLinked }) {
-		r.expectsPeers = false
 		r.aloneUntil.Store(0)
 	}
 	hidesLeader := func(m *member) bool {

@@ -89,7 +89,7 @@ func (p *Peers) judgePeers(now unit.Millis, members []*member) {
 	}
 	for _, m := range members {
 		c := verdict.Case{Last: m.verdict, Own: m.contact, Reports: p.reportsOn(m, members)}
-		if p.majority.required {
+		if p.majority.inForce() {
 			c.IsMajority = p.isMajority
 		}
 		m.verdict = verdict.Judge(c)
@@ -131,7 +131,7 @@ func (p *Peers) evidenceOf(now, timeout unit.Millis, m *member) verdict.Evidence
 		Linked: m.link.Up, PongAt: m.link.Pong, RTT: unit.Millis(m.link.RTT.Milliseconds()), HelloAt: m.heardAt, RefusedAt: m.refusedAt,
 		Probed: p.probes(m) && !m.isEnding(), GossipAt: unit.Millis(m.gossipAt.Load()), Missed: int(m.missed.Load()),
 	}
-	if p.majority.required { // a peer works for as long as its links give it a majority, whatever gossip or a firewall says
+	if p.majority.inForce() { // a peer works for as long as its links give it a majority, whatever gossip or a firewall says
 		e.Timeout = max(timeout, verdict.AbsentAfter)
 		if now-max(e.PongAt, e.TimeoutFrom) < verdict.AbsentAfter && !stopped {
 			e.RefusedAt = 0
@@ -142,7 +142,7 @@ func (p *Peers) evidenceOf(now, timeout unit.Millis, m *member) verdict.Evidence
 
 // probes reports whether this node asks gossip about a peer.
 func (p *Peers) probes(m *member) bool {
-	return p.Bus.Probe != nil && !m.link.Unfit && !p.majority.required
+	return p.Bus.Probe != nil && !m.link.Unfit && !p.majority.inForce()
 }
 
 // isEnding reports whether a peer's answers to gossip come from a process that has said that it stops. An answer long after the end of
@@ -185,7 +185,7 @@ func (p *Peers) reportsOn(about *member, members []*member) []verdict.Report {
 		}
 		if contact, ok := m.contactWith(about.number, &about.id); ok {
 			reports = append(reports, verdict.Report{Witness: m.id, Contact: contact})
-			if contact <= wire.ContactHeard && !p.majority.required {
+			if contact <= wire.ContactHeard && !p.majority.inForce() {
 				break // it is alive, whatever the others say
 			}
 		}
@@ -194,13 +194,13 @@ func (p *Peers) reportsOn(about *member, members []*member) []verdict.Report {
 	return reports
 }
 
-// isWitness reports whether the last report of a peer counts. By default, a report can only delay a takeover. Under the majority
-// rule it allows one, so it must be more recent.
+// isWitness reports whether the last report of a peer counts. Without the majority rule, a report can only delay a takeover.
+// Under the rule it allows one, so it must be more recent.
 func (p *Peers) isWitness(m *member) bool {
 	if m.status == nil {
 		return false
 	}
-	if p.majority.required {
+	if p.majority.inForce() {
 		return m.contact == wire.ContactLinked
 	}
 	return !m.stale && m.contact < wire.ContactAbsent

@@ -61,6 +61,7 @@ type Draft struct {
 	View       *model.View
 	Members    []Member      // in the order of their numbers
 	Contacts   wire.Contacts // what this node reports about them
+	Rule       quorum.Rule
 	Voters     quorum.Voters
 	VotersText string
 
@@ -84,10 +85,10 @@ func (p *Peers) Observe(now unit.Millis, statusOf func(nodeset.ID) *wire.Lead) *
 	}
 	p.learnVoters(now, members)
 	p.judgePeers(now, members)
-	v := &model.View{Complete: p.Self.complete.Load(), Departure: p.Self.departure(), ByMajority: mj.required, Zones: p.zones}
+	v := &model.View{Complete: p.Self.complete.Load(), Departure: p.Self.departure(), ByMajority: mj.inForce(), Zones: p.zones}
 	d := &p.draft
 	*d = Draft{
-		View: v, Members: d.Members, Contacts: p.report.contacts, Voters: mj.voters, VotersText: mj.text,
+		View: v, Members: d.Members, Contacts: p.report.contacts, Rule: mj.rule, Voters: mj.voters, VotersText: mj.text,
 		peers: p, members: members, resets: mj.resets,
 	}
 	v.NeedsLeavers = p.needsLeavers()
@@ -97,13 +98,14 @@ func (p *Peers) Observe(now unit.Millis, statusOf func(nodeset.ID) *wire.Lead) *
 		d.addLink(now, m)
 	}
 	v.Minority = p.countVotes(now, members)
+	p.readiness.noteRuleGap(now, p.findRuleGap(members))
 	d.Members = describe(d.Members, members)
 	return d
 }
 
 // needsLeavers returns View.NeedsLeavers. The caller holds Peers.mu.
 func (p *Peers) needsLeavers() bool {
-	if !p.majority.required || p.Self.Ending() || planted.Is(planted.HastyLeaver) {
+	if !p.majority.inForce() || p.Self.Ending() || planted.Is(planted.HastyLeaver) {
 		return false
 	}
 	staying := 0

@@ -18,7 +18,7 @@ const (
 	AsksNodes                  // at the client's node, which is a follower: it queries queues that seem to be no lists
 	PrefersLeader              // at the leader, or here if there is none: it is about the jobs of a list or of a queue with limits, or this node is full
 	NeedsLeader                // at the leader; it waits for one
-	AwaitsRules                // not decided: the node has just started, and may not have the settings of queues yet
+	Undecided                  // the node waits for a vote, or has just started and may not have the settings of queues yet
 )
 
 // View is what routing may look at.

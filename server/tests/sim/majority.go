@@ -1,6 +1,10 @@
 package sim
 
-import "slices"
+import (
+	"slices"
+
+	"github.com/disqo/disqo/cluster/quorum"
+)
 
 // Some seeds run their plan with cluster-require-majority. This file has what must hold then after each event, whatever the faults are.
 // majority_probe.go checks what clients see of a partition.
@@ -17,10 +21,18 @@ func (s *sim) requireMajority(on bool) {
 		p.lacksSince = 0
 		p.faults.end(noMajority, s.now)
 		if p.alive {
-			p.node.Peers.RequireMajority(on)
+			p.node.Peers.SetRule(s.rule())
 			p.scheduleTimers()
 		}
 	}
+}
+
+// rule returns the value of cluster-require-majority.
+func (s *sim) rule() quorum.Rule {
+	if s.byMajority {
+		return quorum.Always
+	}
+	return quorum.Never
 }
 
 // works reports whether a process runs, and believes that it has a majority.

@@ -184,8 +184,8 @@ func (p *proc) start() {
 				p.links = newLinks(p, o)
 				return p.links
 			},
-			Probe:            p.pingByGossip,
-			RequiresMajority: s.byMajority, Voters: p.voters, SaveVoters: func(voters string) { p.voters = voters },
+			Probe: p.pingByGossip,
+			Rule:  s.rule(), Voters: p.voters, SaveVoters: func(voters string) { p.voters = voters },
 		},
 	}
 	if s.wholeBrokers {

@@ -1,0 +1,119 @@
+package peers
+
+import (
+	"encoding/hex"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/disqo/disqo/cluster/quorum"
+	"github.com/disqo/disqo/cluster/verdict"
+	"github.com/disqo/disqo/store/nodeset"
+	"github.com/disqo/disqo/store/unit"
+	"github.com/disqo/disqo/store/wire"
+)
+
+// This file tells users why a node has no majority, or why the rule does not protect their cluster.
+
+// NoMajority explains LacksMajority without naming any node.
+const NoMajority = "it does not reach a majority of the nodes"
+
+// nodesShown is how many nodes a text names.
+const nodesShown = 8
+
+// lack says why a node cannot expect a majority.
+type lack struct {
+	details string
+	from    unit.Millis // until then, the node may still make its links; ms
+}
+
+// MissesMajority reports whether the node has no majority, and is not about to get one. details say which nodes it misses, and what an
+// operator can do.
+func (p *Peers) MissesMajority() (details string, misses bool) {
+	if l := p.majority.lack.Load(); l != nil && p.clock.Now() >= l.from {
+		return l.details, true
+	}
+	return "", false
+}
+
+// AwaitsMajority reports whether the node lacks a majority only because a vote is under way. Commands wait for its result.
+func (p *Peers) AwaitsMajority() bool {
+	if !p.LacksMajority() {
+		return false
+	}
+	_, misses := p.MissesMajority()
+	return !misses
+}
+
+// findLack is called for a node without a majority. It returns nil if enough peers are about to back the node. The caller holds Peers.mu.
+func (p *Peers) findLack(now unit.Millis, members []*member) *lack {
+	l := &lack{from: p.readiness.expectsFrom + verdict.AbsentAfter}
+	if p.seeksCluster(members) {
+		l.details = "it is new, and has not found the nodes that it shall join (" + strings.Join(p.Bus.Seeds, ", ") + "); " +
+			"start them or repair the network, or start this node without the directive join to make it a cluster of its own"
+		return l
+	}
+	var willing []nodeset.ID
+	for _, m := range members {
+		l.from = max(l.from, p.awakeSince+verdict.AbsentAfter)
+		isNew := now < m.timeoutFrom+LinkWait && slices.Contains(p.majority.voters.New, m.id)
+		if isNew || m.contact == wire.ContactLinked && m.backsFrom != 0 {
+			willing = append(willing, m.id)
+		}
+	}
+	if p.isMajority(willing) {
+		return nil
+	}
+	willing = p.withSelf(willing)
+	missing := quorum.Of(slices.Concat(p.majority.voters.Old, p.majority.voters.New)).New
+	missing = slices.DeleteFunc(slices.Compact(missing), func(id nodeset.ID) bool { return slices.Contains(willing, id) })
+	l.details = "it misses " + p.describeNodes(missing) + "; start the missing nodes or repair the network; " +
+		"if they are lost for good, send CLUSTER RECOVER to one surviving node"
+	return l
+}
+
+// findRuleGap returns why the rule does not protect the cluster although it should, or else the zero value. The caller holds Peers.mu.
+func (p *Peers) findRuleGap(members []*member) Impairment {
+	mj := &p.majority
+	if mj.rule == quorum.Never {
+		return Impairment{}
+	}
+	staying := 1
+	var exempt, missing []nodeset.ID
+	for _, m := range members {
+		if m.Replaced || m.Leaving {
+			continue
+		}
+		staying++
+		if m.status == nil || m.contact != wire.ContactLinked {
+			missing = append(missing, m.id)
+		} else if m.status.Voters == "" {
+			exempt = append(exempt, m.id)
+		}
+	}
+	switch pending := !mj.inForce() && staying >= quorum.Fewest && !p.Self.Leaving(); {
+	case len(exempt) > 0 && (pending || mj.inForce()):
+		return Impairment{partialRule, "the majority rule does not protect the cluster while some nodes run without it: " + p.describeNodes(exempt) +
+			"; upgrade those nodes from 0.7, or give all nodes the same cluster-require-majority"}
+	case len(missing) > 0 && pending:
+		return Impairment{pendingRule, "the majority rule takes effect only when at least three nodes run, and more than half of the members; " +
+			"this node misses " + p.describeNodes(missing) + "; start the missing nodes, or send CLUSTER FORGET for each one that is gone for good"}
+	}
+	return Impairment{}
+}
+
+// describeNodes lists the IDs of some nodes, and the addresses of those that are members. The caller holds Peers.mu.
+func (p *Peers) describeNodes(ids []nodeset.ID) string {
+	var names []string
+	for _, id := range ids[:min(len(ids), nodesShown)] {
+		name := "node " + hex.EncodeToString(id[:])
+		if m := p.members[id]; m != nil && m.Address != "" {
+			name += " at " + m.Address
+		}
+		names = append(names, name)
+	}
+	if more := len(ids) - nodesShown; more > 0 {
+		names = append(names, fmt.Sprintf("and %d more", more))
+	}
+	return strings.Join(names, ", ")
+}

@@ -1,0 +1,185 @@
+package peers
+
+import (
+	"cmp"
+	"slices"
+
+	"github.com/disqo/disqo/cluster/quorum"
+	"github.com/disqo/disqo/cluster/verdict"
+	"github.com/disqo/disqo/server/node/clock"
+	"github.com/disqo/disqo/store/nodeset"
+	"github.com/disqo/disqo/store/unit"
+)
+
+// This file decides whose majority the node needs, if any. Only a leader names voters (package leader), and the other nodes adopt them
+// from the status of any peer.
+
+// SetRule changes when the node needs a majority. If that switches the rule on or off, the node forgets the voters that it had.
+func (p *Peers) SetRule(rule quorum.Rule) {
+	p.mu.Lock()
+	old := p.majority.rule
+	p.majority.rule = rule
+	if (old == quorum.Never) != (rule == quorum.Never) {
+		p.forgetVoters()
+	}
+	p.mu.Unlock()
+	if old != rule {
+		p.node.UpdateView()
+	}
+}
+
+// NoteAlone is called when the directive join has found no node, and suggests a cluster of at most two. onlyItself says that it names
+// no other node.
+func (p *Peers) NoteAlone(onlyItself bool) {
+	p.mu.Lock()
+	p.readiness.mayBeFirst = true
+	p.mu.Unlock()
+	p.readiness.onlyItself.CompareAndSwap(false, onlyItself)
+	p.node.UpdateView()
+}
+
+// JoinsOnlyItself reports whether the directive join has once named no other node.
+func (p *Peers) JoinsOnlyItself() bool { return p.readiness.onlyItself.Load() }
+
+// loadVoters is called at the start. If the saved voters are damaged, the node has none until a peer sends them.
+func (p *Peers) loadVoters() {
+	mj := &p.majority
+	mj.rule = p.Bus.Rule
+	named, _ := quorum.Parse(p.Bus.Voters)
+	if mj.rule == quorum.Never {
+		named = quorum.Voters{}
+	}
+	if p.Bus.Joins && (mj.rule == quorum.Always || named.Exist() || p.seeksCluster(nil)) {
+		mj.until.Store(1)
+	}
+	p.setVoters(named)
+	mj.granted = 0
+}
+
+// IsReplaced reports whether another node answers at the address of a peer, and a majority agrees that the peer is absent.
+func (d *Draft) IsReplaced(id nodeset.ID) bool {
+	p := d.peers
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	m := p.members[id]
+	return m != nil && m.Replaced && m.verdict >= verdict.Absent
+}
+
+// SetVoters lets the leader take a step from the draft's voters, unless an operator has replaced those meanwhile.
+func (d *Draft) SetVoters(next quorum.Voters) {
+	p := d.peers
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if p.majority.resets == d.resets {
+		p.setVoters(next)
+		d.Voters = next
+		d.VotersText = p.majority.text
+	}
+}
+
+// The functions below run under Peers.mu.
+
+// setVoters adopts and saves named voters. A node with the rule sends its peers a text even before there are any, so they know that it
+// has the rule.
+func (p *Peers) setVoters(named quorum.Voters) {
+	mj := &p.majority
+	mj.named = named
+	p.countOn(named)
+	mj.text = ""
+	if mj.rule != quorum.Never {
+		mj.text = named.String()
+	}
+	saved := ""
+	if named.Version > 0 {
+		saved = mj.text
+	}
+	if saved != p.Bus.Voters {
+		p.Bus.Voters = saved
+		p.Bus.SaveVoters(saved)
+	}
+}
+
+// countOn makes some voters count. A node that works keeps the backing that it has, as it would if it were cut off now.
+func (p *Peers) countOn(voters quorum.Voters) {
+	mj := &p.majority
+	if !slices.Equal(voters.Old, mj.voters.Old) || !slices.Equal(voters.New, mj.voters.New) {
+		until := cmp.Or(unit.Millis(mj.until.Load()), clock.Never)
+		mj.granted = min(until, p.clock.Now()+BackingLasts)
+	}
+	mj.voters = voters
+}
+
+// forgetVoters lets the node begin again with the members that it has.
+func (p *Peers) forgetVoters() {
+	mj := &p.majority
+	if mj.rule == quorum.Never && p.LacksMajority() {
+		mj.discarded = mj.text
+		mj.discardedUntil = p.clock.Now() + verdict.QuietAfter
+	}
+	p.setVoters(quorum.Voters{})
+	mj.resets++
+	mj.granted = 0
+	p.readiness.expectsPeers = false
+}
+
+// learnVoters adopts the latest voters that a peer has. If the node needs a majority although none are named, the founders count.
+//
+// A peer that returns from a partition may bring a step that only its own side has heard of. That must not stop the side that works. So a
+// node that is backed learns only from its backers, of which one knows each completed step.
+func (p *Peers) learnVoters(now unit.Millis, members []*member) {
+	mj := &p.majority
+	if mj.rule == quorum.Never {
+		return
+	}
+	until := unit.Millis(mj.until.Load())
+	backed := mj.named.Exist() && now < until && until != clock.Never
+	seen := []string{mj.text} // most peers have the same
+	if now < mj.discardedUntil {
+		seen = append(seen, mj.discarded)
+	}
+	for _, m := range members {
+		if m.status == nil {
+			continue
+		}
+		p.readiness.expectsPeers = false
+		if backed && !m.backs(now) || slices.Contains(seen, m.status.Voters) {
+			continue
+		}
+		seen = append(seen, m.status.Voters)
+		if voters, err := quorum.Parse(m.status.Voters); err == nil && voters.Replaces(mj.named) {
+			p.setVoters(voters)
+		}
+	}
+	voters := mj.named
+	if !voters.Exist() && (mj.rule == quorum.Always || p.seeksCluster(members)) {
+		voters = quorum.Of(p.withSelf(idsOf(founders(members))))
+		voters.Version = mj.named.Version
+	}
+	p.countOn(voters)
+}
+
+// seeksCluster reports whether the node must hear from a peer before it works. It may have lost its disk, and be cut off from a cluster
+// that has voters.
+func (p *Peers) seeksCluster(members []*member) bool {
+	r := &p.readiness
+	if !r.expectsPeers || p.majority.named.Version > 0 {
+		return false
+	}
+	switch p.majority.rule {
+	case quorum.Always:
+		return len(members) == 0 && !p.JoinsOnlyItself()
+	case quorum.FromThree:
+		return p.Bus.IsNew && !r.mayBeFirst
+	}
+	return false
+}
+
+// founders returns the peers that count while no leader has named voters. Replaced ones count until all others have said that they know
+// no voters either. Otherwise empty replacements could outvote the member that does.
+func founders(members []*member) []*member {
+	present := slices.DeleteFunc(slices.Clone(members), func(m *member) bool { return m.Replaced })
+	if slices.ContainsFunc(present, func(m *member) bool { return m.status == nil }) {
+		return members
+	}
+	return present
+}
