@@ -4,6 +4,7 @@
 //	exports_test.go    the names of the Go packages
 //	packages_test.go   the names of the other packages, and programs that were written for the release
 //	upgrade_test.go    a rolling upgrade under load, and the way back
+//	majority_test.go   the same with dead members, and with the majority rule of the release
 //	mixed_test.go      clusters with nodes of both versions
 //	stored_test.go     clusters that older releases have stored; package durable has the files, and opens the other data
 //

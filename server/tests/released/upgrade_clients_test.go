@@ -3,6 +3,7 @@
 package released
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"time"
@@ -24,9 +25,10 @@ const (
 
 // upgradeClient uses one node at a time. If that stops or refuses a command, it goes to the next one.
 type upgradeClient struct {
-	addrs []string
-	node  int
-	conn  redis.Conn // nil if there is no connection
+	addrs    []string
+	node     int
+	conn     redis.Conn // nil if there is no connection
+	refusals *refusals
 }
 
 // connect returns false if the node cannot be reached. The next call tries the next node.
@@ -49,6 +51,7 @@ func (c *upgradeClient) addr() string { return c.addrs[c.node] }
 // do sends a command over the connection.
 func (c *upgradeClient) do(command string, args ...any) (any, error) {
 	reply, err := c.conn.Do(command, args...)
+	c.refusals.note(c.addr(), command, cmp.Or[any](err, reply))
 	if err != nil {
 		c.close()
 		c.node = (c.node + 1) % len(c.addrs)
@@ -110,7 +113,10 @@ func (l *load) produce(c *upgradeClient, queue string) {
 	n := l.check.Send(queue == onceQueue)
 	options := []any{"RETRY", "0", "REPLICATE", "1"}
 	if queue != onceQueue {
-		options = []any{"RETRY", upgradeRetry, "REPLICATE", 1 + n%3, "PRIORITY", n % 5}
+		options = []any{"RETRY", upgradeRetry, "PRIORITY", n % 5}
+		if copies := 1 + n%3; copies < 3 { // three is the default; a job that insists on it is refused while one of three nodes is down
+			options = append(options, "REPLICATE", copies)
+		}
 	}
 	due := time.Now()
 	if n%4 == 0 && queue != onceQueue {

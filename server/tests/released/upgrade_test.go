@@ -15,9 +15,9 @@ import (
 )
 
 // A cluster is upgraded from the release to this version and back, one node after the other. All the time, clients
-// use jobs, lists, keys and tokens. No job is lost, and none comes twice. Each mix of versions also leaves elements, keys,
+// use jobs, lists, keys and tokens. No job is refused or lost, and none comes twice. Each mix of versions also leaves elements, keys,
 // deliveries, schedules, results, settings of queues, members of a sorted set, and revised, buried and dead jobs behind. These must
-// stay what they are in all later mixes.
+// stay what they are in all later mixes. The majority rule takes effect when the last node is upgraded.
 func TestUpgrade(t *testing.T) {
 	t.Parallel()
 	for name, directives := range map[string][]string{
@@ -32,7 +32,7 @@ func TestUpgrade(t *testing.T) {
 
 func rollUnderLoad(t *testing.T, directives []string) {
 	old := releasedBinary(t)
-	u := &upgrade{cluster: joinNodes(t, slices.Concat(directives, withTubes), old, old, old), loads: []*load{listLoad(), keyLoad(), jobLoad()}}
+	u := newUpgrade(joinNodes(t, slices.Concat(directives, withTubes), old, old, old))
 	u.beforeRestart = func(n *node) {
 		if directives == nil && n.program != old {
 			n.args = append(n.args, "--appendonly", "yes") // on the way back, the release must be told to load the log
@@ -41,6 +41,7 @@ func rollUnderLoad(t *testing.T, directives []string) {
 	var state lasting
 	u.afterRestart = func(changed int, step string) {
 		nodes := u.dial(t)
+		u.checkDefaultRule(t, old)
 		state.check(t, nodes)
 		state.add(t, nodes[changed], step+" here")
 		state.add(t, nodes[(changed+1)%len(nodes)], step+" elsewhere")
@@ -57,8 +58,17 @@ func rollUnderLoad(t *testing.T, directives []string) {
 type upgrade struct {
 	cluster
 	loads         []*load
+	refusals      refusals
 	beforeRestart func(*node)
 	afterRestart  func(changed int, step string) // called under load, when all nodes are linked
+}
+
+// newUpgrade returns an upgrade with all loads, and with no further steps.
+func newUpgrade(c cluster) *upgrade {
+	return &upgrade{
+		cluster: c, loads: []*load{listLoad(), keyLoad(), jobLoad()},
+		beforeRestart: func(*node) {}, afterRestart: func(int, string) {},
+	}
 }
 
 // roll gives all nodes each of the programs in turn, and then checks all that the clients have seen.
@@ -84,16 +94,25 @@ func (u *upgrade) roll(t *testing.T, programs ...string) {
 	awaitEmpty(t, u.dial(t), "kept", "dead")
 }
 
-// change gives a node another program while producers add jobs. Then this mix of versions must finish all the jobs and
-// drop their copies, so that a later restart cannot hide that some are stuck.
+// change gives a node another program under load. The other nodes must refuse no command.
 func (u *upgrade) change(t *testing.T, i int, program, step string) {
+	t.Helper()
+	u.underLoad(t, step, func() {
+		u.beforeRestart(u.cluster[i])
+		u.cluster[i].restart(t, program)
+		u.awaitLinks(t)
+		u.afterRestart(i, step)
+	})
+	require.Empty(t, u.refusals.take(u.cluster[i].Addr), "%s: refused commands", step)
+}
+
+// underLoad takes a step while producers add jobs. Then this mix of versions must finish all the jobs and drop their copies, so that a
+// later restart cannot hide that some are stuck. The consumers must run.
+func (u *upgrade) underLoad(t *testing.T, step string, take func()) {
 	t.Helper()
 	stopProducers := u.run(t, func(l *load) []work { return l.producers })
 	u.progress(t)
-	u.beforeRestart(u.cluster[i])
-	u.cluster[i].restart(t, program)
-	u.awaitLinks(t)
-	u.afterRestart(i, step)
+	take()
 	u.progress(t)
 	stopProducers()
 	for _, l := range u.loads {
@@ -133,7 +152,7 @@ func (u *upgrade) run(t *testing.T, which func(*load) []work) (stop func()) {
 	for _, l := range u.loads {
 		for i, step := range which(l) {
 			clients.Go(func() {
-				c := &upgradeClient{addrs: addrs, node: i % len(addrs)}
+				c := &upgradeClient{addrs: addrs, node: i % len(addrs), refusals: &u.refusals}
 				defer c.close()
 				for c.await(ctx) {
 					step(ctx, c)
