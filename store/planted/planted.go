@@ -116,6 +116,7 @@ const (
 	NoStock                // a node passes on the jobs that have just come for its workers
 	DroppedSave            // WORKING BODY renews the lease, and keeps the old body
 	UnsyncedSingle         // Secure does not sync
+	LostVote               // a voter that is down loses its vote
 	numBugs
 )
 
@@ -137,7 +138,7 @@ var names = [numBugs]string{
 	"own clock", "stale body", "outdated counts", "stale history", "orphaned lease", "uncounted back-off", "deleting NACK",
 	"blind check", "hasty leaver", "endless wait", "hasty tally", "unnamed silence", "unsent erasure", "forgotten only copy",
 	"retried predecessor", "early displacement", "early sharer", "wanted copies", "trusted silence", "unheard report",
-	"outlived command", "ignored rival", "low numbers", "no stock", "dropped save", "unsynced single copy",
+	"outlived command", "ignored rival", "low numbers", "no stock", "dropped save", "unsynced single copy", "lost vote",
 }
 
 // String returns the fault in a few words.

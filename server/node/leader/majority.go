@@ -8,6 +8,7 @@ import (
 	"github.com/disqo/disqo/cluster/verdict"
 	"github.com/disqo/disqo/server/node/peers"
 	"github.com/disqo/disqo/store/nodeset"
+	"github.com/disqo/disqo/store/planted"
 	"github.com/disqo/disqo/store/unit"
 	"github.com/disqo/disqo/store/wire"
 )
@@ -93,7 +94,7 @@ func (l *Leader) planVoters(now unit.Millis, d *peers.Draft) quorum.Plan {
 			if m.backsFollowers(now, l.members) && lives && !m.leaves {
 				plan.Joining = append(plan.Joining, m.ID)
 			}
-		case m.gone && m.leaves, m.gone && d.IsReplaced(m.ID):
+		case m.gone && m.leaves, m.gone && d.IsReplaced(m.ID), m.gone && planted.Is(planted.LostVote):
 		case m.leaves:
 			plan.Leaving = append(plan.Leaving, m.ID)
 		case m.Verdict >= verdict.Absent:

@@ -38,10 +38,10 @@ func (s *sim) checkAnswers() {
 func (s *sim) runEpisode(r *rand.Rand, e episode) {
 	t := answers{&operator{side: newSide(s.o, r, drawFrom(r, e.nodes)), counter: s, draws: r}, map[string][]string{}}
 	defer t.reportTo(s)
-	t.byMajority = r.IntN(2) == 0
+	t.chooseRule(r.IntN(2) == 0)
 	t.net.hasRosters = true
 	t.profile.logs = defaultLogs
-	t.note("%d nodes; majority rule: %t", t.o.Nodes, t.byMajority)
+	t.note("%d nodes; majority rule: %s", t.o.Nodes, ruleNames[t.rule])
 	t.startNodes()
 	t.spreadMembership()
 	t.members = slices.Clone(t.procs)

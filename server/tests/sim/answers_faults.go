@@ -69,7 +69,7 @@ func (t answers) loseOne() {
 		t.faults.freeze(p, never)
 	}
 	t.observe(absenceTime)
-	isHarmless := !p.alive || t.byMajority
+	isHarmless := !p.alive || p.needsMajority()
 	if isHarmless && len(t.confirmed[scarceQueue]) == 0 {
 		t.demandAnswers(without(t.members, p), second)
 	}

@@ -22,7 +22,8 @@ var leastMade = map[int][]string{
 		"silent consumer", "starved", "statistics", "transaction", "turns",
 	},
 	100: {
-		exportCheck, fairShareCheck, jobDefaultsCheck, lengthCheck, needlessCheck, nodeDownCheck, progressCheck, silentNodeCheck,
+		exportCheck, fairShareCheck, followCheck, jobDefaultsCheck, lengthCheck, needlessCheck, nodeDownCheck, progressCheck, secedeCheck,
+		silentNodeCheck,
 		"answered", "body", "burst", "database", "dead", "defaults", "died", "disagree", "each run", "held", "hidden", "leader stays",
 		"lease survives", "memory", "merge", "old queue", "one leader", "one queue", "pause", "popped", "promise", "purged", "quota",
 		"replaced", "slots", "stale token, delivering node", "stays dead", "still there", "stuck", "timeout", "tries", "unscheduled",
@@ -30,12 +31,14 @@ var leastMade = map[int][]string{
 	},
 	1000: {
 		drainsCheck, idleCheck, keptCheck, outdatedCheck, productionCheck, refusesCheck, reopensCheck, replyCheck, safeCheck, workCheck,
+		acceptedCheck, secondCheck,
 		"access", "active", "by number", "counts by state", "early", "element lost", "end reported", "failover", "group active",
 		"group rate", "handover", "in order", "key is freed", "limited job lost", "living node", "move keeps copies", "nack", "once",
 		"one list", "one number", "one tube", "pushed once", "rate", "read", "read only", "repair", "repeated", "result", "run has job",
 		"run once", "sorted", "spared", "takeover", "twice", "unique", "zones",
 	},
 	10000: {
+		staysCheck,
 		"added once", "at leader", "copies", "count", "dead holder", "duplicate", "hand-off", "late", "lost", "memory bound", "minority",
 		"obeyed", "one node", "one side", "outcome", "published", "revived", "sent once", "sole leader", "token grows", "tube failover",
 		"undone", "unexpected", "verdict", "wake", "zones at answer",

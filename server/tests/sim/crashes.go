@@ -5,6 +5,7 @@ import (
 
 	"github.com/disqo/disqo/aof"
 	"github.com/disqo/disqo/aof/memfs"
+	"github.com/disqo/disqo/server/node/peers"
 	"github.com/disqo/disqo/store/model"
 	"github.com/disqo/disqo/store/unit"
 )
@@ -74,9 +75,23 @@ func (n *faultInjector) stop(p *proc, down unit.Millis, again func()) {
 	if !p.alive || p.stopping {
 		return
 	}
-	until := n.s.now + stopTimeout
 	p.stopping = true
 	p.faults.begin(restarting)
+	until := n.s.now + unit.Millis(peers.ChangeTime.Milliseconds())
+	var look func()
+	look = func() {
+		if n.s.now < until && p.leaving && p.node.Peers.IsNeededToVote() {
+			p.in(stopPollTime, look)
+			return
+		}
+		n.resign(p, down, again)
+	}
+	p.on(p.boot, look)
+}
+
+// resign goes on with stop when the other nodes do not need the vote of a leaving node any more.
+func (n *faultInjector) resign(p *proc, down unit.Millis, again func()) {
+	until := n.s.now + stopTimeout
 	var look func()
 	look = func() {
 		if n.s.now < until && !p.node.Leader.Resigned() {
@@ -85,10 +100,8 @@ func (n *faultInjector) stop(p *proc, down unit.Millis, again func()) {
 		}
 		n.handOver(p, max(until, n.s.now+second), down, again)
 	}
-	p.on(p.boot, func() {
-		p.node.Leader.BeginResigning()
-		look()
-	})
+	p.node.Leader.BeginResigning()
+	look()
 }
 
 // handOver goes on with stop when the node does not lead any more.

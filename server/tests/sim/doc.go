@@ -82,7 +82,8 @@
 //	crashes.go    kills, stops and freezes processes
 //	partial.go    resets, proxies, broken links and stalls
 //	living.go     the checks that a living node keeps its jobs
-//	majority.go   the checks of cluster-require-majority
+//	majority.go   chooses cluster-require-majority, and has the checks of the majority rule
+//	voters.go     the check that no node drops out of that rule
 //	majority_probe.go a partition under that rule, while nodes join and leave
 //	end.go        the checks after the last fault
 //	probes.go     checks that need an empty cluster
@@ -119,6 +120,9 @@
 //	operator_clients.go the checks that those changes lose nothing, and leave no command unanswered
 //	outdated.go      the check that CLUSTER CANSTOP counts no copy that has missed a body or a result
 //	membership.go    how the news of those changes spreads
+//	resize.go        grows and shrinks a cluster across three nodes, and checks its voters
+//	resize_clients.go   the checks that no job is refused meanwhile, or confirmed with a single copy
+//	resize_cuts.go   the partitions meanwhile, and the check that a minority cannot secede
 //	full.go          fills a cluster with each kind of queue, and checks that workers drain it
 //	full_workers.go  those queues and workers
 //	set_clients.go   programs that use a sorted set during the faults

@@ -236,7 +236,7 @@ func (s *sim) checkPause() {
 	}
 	s.procs[0].ask(nil, "PAUSE", string(queue), "out", "bcast")
 	s.advance(s.now + second)
-	leader := s.checkOneLeader(s.procs[:max(1, len(s.procs)-1)], takeoverTime)
+	leader := s.checkOneLeader(s.procs[:max(1, len(s.procs)-1)], down.killTime())
 	s.addNode()
 	s.advance(s.now + settleTime)
 	s.checkLeaderStays(leader, "has got a new node")

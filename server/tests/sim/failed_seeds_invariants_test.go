@@ -37,5 +37,5 @@ var failedWithInvariants = []failedGroup{
 
 func TestFailedSeedsWithInvariants(t *testing.T) {
 	t.Parallel()
-	replayFailed(t, failedWithInvariants)
+	replayFailed(t, failedWithInvariants, true)
 }

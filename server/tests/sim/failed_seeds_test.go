@@ -17,7 +17,7 @@ type failedGroup struct {
 	seeds []uint64
 }
 
-// failedSeeds has the seeds that have failed in a build without the tag invariants.
+// failedSeeds has the seeds that have failed in a build without the tag invariants, with cluster-require-majority yes or no.
 var failedSeeds = []failedGroup{
 	{"a holder that had missed PROMOTE showed the finished job", onlyPart((*sim).compareWithNodeDown), []uint64{1799107000000253}},
 	{"a missing node's report counted copies at a replaced one", onlyPart((*sim).checkAnswers), []uint64{55, 874}},
@@ -97,7 +97,7 @@ var failedSeeds = []failedGroup{
 
 func TestFailedSeeds(t *testing.T) {
 	t.Parallel()
-	replayFailed(t, failedSeeds)
+	replayFailed(t, failedSeeds, true)
 }
 
 func onlyPart(part func(*sim)) func(Options) *Result {
@@ -110,13 +110,13 @@ func withNodesOfSeed(o Options) *Result {
 	return Run(o)
 }
 
-func replayFailed(t *testing.T, groups []failedGroup) {
+func replayFailed(t *testing.T, groups []failedGroup, explicitRule bool) {
 	t.Helper()
 	for _, group := range groups {
 		for _, seed := range group.seeds {
 			t.Run(fmt.Sprint(group.cause, "/", seed), func(t *testing.T) {
 				t.Parallel()
-				require.Nil(t, group.run(Options{Seed: seed, Nodes: defaultNodes}).Failure)
+				require.Nil(t, group.run(Options{Seed: seed, Nodes: defaultNodes, ExplicitRule: explicitRule}).Failure)
 			})
 		}
 	}

@@ -41,7 +41,7 @@ var proofs = map[string][]proof{
 	"Living nodes": {{"living node", planted.LoneVerdict}, {"verdict", planted.LoneVerdict}},
 	"Majority": {
 		{"one side", planted.WorkingMinority}, {"minority", planted.WorkingMinority}, {"repeated", planted.WorkingMinority},
-		{"sole leader", planted.WorkingMinority},
+		{"sole leader", planted.WorkingMinority}, {staysCheck, planted.LostVote}, {secedeCheck, planted.WorkingMinority},
 	},
 	"Returning nodes": {{"returned node", planted.NoThaw}},
 	"Zones":           {{"zones at answer", planted.AnswerInOneZone}, {"zones", planted.NoZoneRepair}, {"zone loss", planted.ZoneBlind}},

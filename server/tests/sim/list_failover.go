@@ -19,7 +19,7 @@ func (l *listProbe) failOver() {
 	l.loseFollower()
 	switch l.rng.IntN(4) {
 	case 0:
-		l.partition()
+		l.s.withoutRule(l.partition)
 	case 1:
 		l.restartAll()
 	default:
@@ -95,7 +95,7 @@ func (l *listProbe) loseLeader() {
 	switch fault := l.rng.IntN(4); {
 	case fault < 2:
 		s.faults.kill(leader, awayTime)
-		limit = takeoverTime
+		limit = leader.killTime()
 	case fault == 2 && (leader.alwaysSyncs() || !leader.logged): // otherwise finished elements may come back
 		s.faults.powerLoss(leader, awayTime)
 	default:

@@ -95,7 +95,7 @@ func (l *listProbe) crashDuring(commands []string, check func(received []string)
 		s.faults.endLowMemory(p)
 	}
 	l.avoid = leader
-	s.advance(s.now + takeoverTime)
+	s.advance(s.now + leader.killTime())
 	check(received)
 	s.advance(began + awayTime)
 	s.waitForLinks()
@@ -172,7 +172,7 @@ func (l *listProbe) expireWithoutFollower() {
 func (l *listProbe) tryToLose() {
 	switch l.rng.IntN(4) {
 	case 0:
-		l.renewInPartition()
+		l.s.withoutRule(l.renewInPartition)
 	case 1:
 		l.expireWithoutFollower()
 	default:

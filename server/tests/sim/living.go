@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/disqo/disqo/cluster/quorum"
 	"github.com/disqo/disqo/cluster/verdict"
 	"github.com/disqo/disqo/store/jobid"
 	"github.com/disqo/disqo/store/unit"
@@ -29,7 +30,7 @@ func (s *sim) mayMiss(p, other *proc, since unit.Millis) excuse {
 	isLinked := func(a, b *proc) bool {
 		return s.faultAmong([]*proc{a, b}, silencing|cutLink|resetLink|slowLink, since) == ""
 	}
-	if s.byMajority { // the majority decides, by its links
+	if s.rule == quorum.Always || p.voters.named.Version > 0 { // the majority decides, by its links
 		return unreached.when(!isLinked(p, other))
 	}
 	isWitness := func(w *proc) bool { return isLinked(p, w) && isLinked(w, other) }
@@ -69,7 +70,8 @@ func (s *sim) probeLivingNode() {
 	}
 	ids := owner.addJobs(adds...)
 	s.advance(s.now + newsTime + unit.Millis(s.rng.Int64N(second)))
-	if fault := mix(s.o.Seed, 110) % 4; fault < 2 {
+	// Under the majority rule, a node without links stops working, and the others replace it.
+	if fault := mix(s.o.Seed, 110) % 4; fault < 2 && !owner.needsMajority() {
 		s.faults.resetConnections(owner, fault == 0, lasts)
 	} else {
 		s.in(lasts, s.net.separate([]*proc{owner}, []*proc{others[s.rng.IntN(len(others))]}))

@@ -4,10 +4,11 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/disqo/disqo/cluster/quorum"
 	"github.com/disqo/disqo/store/unit"
 )
 
-// This file splits a cluster with cluster-require-majority while it grows or shrinks, and while clients use all of its nodes. The only
+// This file splits a cluster under the majority rule while it grows or shrinks, and while clients use all of its nodes. The only
 // exemption is the one in the promise.
 
 const (
@@ -32,13 +33,13 @@ type split struct {
 }
 
 // probeMajority is the last probe, because it leaves the cluster in pieces.
-func (s *sim) probeMajority() {
+func (s *sim) probeMajority(rule quorum.Rule) {
 	if len(s.procs) < 3 {
 		return
 	}
 	s.profile.loss = 0
 	s.profile.misdelivered = 0
-	s.requireMajority(true)
+	s.setRule(rule)
 	s.advance(s.now + recoveryTime)
 	t := &split{s: s, at: never, healedAt: never, producing: true, consuming: true, open: map[string]bool{}, deliveredAt: map[string]unit.Millis{}}
 	t.copies = (len(s.procs)+newNodes)/2 + 1

@@ -21,13 +21,13 @@ func runMajorityProbe(o Options) *Failure {
 	o.Nodes = 3 + int(o.Seed%3)
 	o.Time = time.Millisecond
 	s := newSim(o)
-	s.byMajority = true
+	s.chooseRule(true)
 	s.recoverPanics(func() {
 		for range o.Nodes {
 			s.addNode()
 		}
 		s.gossip()
-		s.probeMajority()
+		s.probeMajority(s.rule)
 	})
 	s.endCoroutines()
 	return s.failure
@@ -37,7 +37,6 @@ func runMajorityProbe(o Options) *Failure {
 func threeVoters(t *testing.T) *sim {
 	s := newSim(Options{Seed: 1, Nodes: 3, Time: time.Millisecond})
 	t.Cleanup(s.endCoroutines)
-	s.byMajority = true
 	s.wholeBrokers = true
 	for range s.o.Nodes {
 		s.addNode()
@@ -68,7 +67,6 @@ func TestRegainedMajorityLasts(t *testing.T) {
 	t.Parallel()
 	for lasts := unit.Millis(3000); lasts < 3700; lasts += 20 {
 		s := newSim(Options{Seed: uint64(lasts), Nodes: 4, Time: time.Millisecond})
-		s.byMajority = true
 		for range s.o.Nodes {
 			s.addNode()
 		}
@@ -94,7 +92,6 @@ func TestLateVotersKeepTheMajority(t *testing.T) {
 	t.Parallel()
 	for lasts := unit.Millis(2200); lasts < 3400; lasts += 100 {
 		s := newSim(Options{Seed: uint64(lasts), Nodes: 3, Time: time.Millisecond})
-		s.byMajority = true
 		s.profile.loss = 0
 		s.profile.misdelivered = 0
 		for range s.o.Nodes {
@@ -105,7 +102,7 @@ func TestLateVotersKeepTheMajority(t *testing.T) {
 		leader := s.leaderOf(s.procs[0])
 		working := without(s.procs, leader)
 		cut := []*proc{leader, s.addNode(), s.addNode()}
-		require.True(t, s.waitUntil(minute, func() bool { return leader.voters != working[0].voters }))
+		require.True(t, s.waitUntil(minute, func() bool { return leader.voters.text != working[0].voters.text }))
 		s.net.separate(cut, working)
 		s.advance(s.now + lasts)
 		s.faults.heal()

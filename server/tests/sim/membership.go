@@ -56,6 +56,22 @@ func (p *proc) forget(ids ...string) {
 	p.on(p.boot, func() { p.node.SetPeers(p.s.net.peersOf(p)) })
 }
 
+// joinTime is how long one round of the directive join takes, in milliseconds.
+const joinTime = 50
+
+// lookForSeeds models the directive join, which names all nodes. It tells a node that has found no peer if the cluster may be one of at
+// most two nodes.
+func (p *proc) lookForSeeds() {
+	others := without(p.s.procs, p)
+	switch hasMet := slices.ContainsFunc(p.links.order, func(l *link) bool { return l.session != 0 }); {
+	case !p.node.Peers.Bus.Joins, hasMet, len(others) > 1:
+	case len(others) == 0 || p.s.net.refuses(p, others[0]):
+		p.node.Peers.NoteAlone(len(others) == 0)
+	default:
+		p.in(second, p.lookForSeeds)
+	}
+}
+
 // runs reports whether a process can answer.
 func (p *proc) runs() bool { return p.alive && !p.frozen }
 

@@ -69,12 +69,12 @@ type twin struct {
 func runComparison(o Options) *Result {
 	return runParts(o, (*sim).compareWithOneNode, (*sim).compareTubes, (*sim).probeTenant, (*sim).operate, (*sim).compareProduction,
 		(*sim).compareWithNodeDown, (*sim).fillAndDrain, (*sim).probeReplace, (*sim).checkAnswers, (*sim).probeCalm, (*sim).probeSingleCopy,
-		(*sim).probeOutdated)
+		(*sim).probeOutdated, (*sim).probeResize)
 }
 
 // runParts runs some of those parts, until one fails.
 func runParts(o Options, parts ...func(*sim)) *Result {
-	s := newSim(Options{Seed: o.Seed, Time: time.Millisecond, Job: o.Job, History: o.History})
+	s := newSim(Options{Seed: o.Seed, Time: time.Millisecond, Job: o.Job, History: o.History, ExplicitRule: o.ExplicitRule})
 	for _, part := range parts {
 		if s.failure == nil {
 			s.recoverPanics(func() { part(s) })
@@ -156,7 +156,8 @@ func (m *comparison) newSide(nodes int) *side { return newSide(m.s.o, m.rng, nod
 
 // newSide returns a system without faults, whose clocks agree.
 func newSide(o Options, rng *rand.Rand, nodes int) *side {
-	s := newSim(Options{Seed: o.Seed, Nodes: nodes, Time: time.Millisecond, Check: o.Check, Job: min(o.Job, 0), History: o.History})
+	s := newSim(Options{Seed: o.Seed, Nodes: nodes, Time: time.Millisecond, Check: o.Check, Job: min(o.Job, 0), History: o.History, ExplicitRule: o.ExplicitRule})
+	s.chooseRule(false)
 	s.profile = profile{latency: 1 + rng.Int64N(3), outbox: 64 << 20, segment: 64 << 10, logs: drawFrom(rng, []logging{noLogs, syncedLogs, defaultLogs, defaultLogs})}
 	s.plan = nil
 	s.clients.limited = nil

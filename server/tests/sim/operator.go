@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/disqo/disqo/aof/memfs"
+	"github.com/disqo/disqo/cluster/quorum"
 	"github.com/disqo/disqo/store/unit"
 )
 
@@ -46,9 +47,9 @@ func (s *sim) operate() {
 	r := rand.New(rand.NewPCG(s.o.Seed, 81))
 	t := &operator{side: newSide(s.o, r, nodesMin+r.IntN(nodesMax-nodesMin+1)), counter: s, draws: r}
 	defer t.reportTo(s)
-	t.byMajority = r.IntN(2) == 0
+	t.chooseRule(r.IntN(2) == 0)
 	t.net.hasRosters = true
-	t.note("%d nodes; majority rule: %t; AOF: %t", t.o.Nodes, t.byMajority, t.profile.logs != noLogs)
+	t.note("%d nodes; majority rule: %s; AOF: %t", t.o.Nodes, ruleNames[t.rule], t.profile.logs != noLogs)
 	t.startNodes()
 	t.spreadMembership()
 	t.members = slices.Clone(t.procs)
@@ -73,7 +74,7 @@ func (t *operator) drawOperation() func(*proc) {
 	if len(t.members) < nodesMax {
 		choices = append(choices, t.grow)
 	}
-	if t.byMajority && len(t.members) <= 2*lostAtOnce {
+	if t.rule != quorum.Never && len(t.members) <= 2*lostAtOnce {
 		choices = append(choices, t.loseMajority)
 	}
 	return drawFrom(t.draws, choices)
@@ -238,8 +239,11 @@ func (t *operator) startAgain(p *proc) {
 	t.admit(p)
 }
 
-// join starts a new node at the address of an old one, or at a new address if that is nil.
-func (t *operator) join(old *proc) {
+// join is startAt, and admits the node.
+func (t *operator) join(old *proc) { t.admit(t.startAt(old)) }
+
+// startAt starts a new node at the address of an old one, or at a new address if that is nil.
+func (t *operator) startAt(old *proc) *proc {
 	p := t.addNode()
 	p.predecessor = old
 	if old == nil {
@@ -248,7 +252,7 @@ func (t *operator) join(old *proc) {
 		t.note("node %d starts at the address of node %d", p.num, old.num)
 		t.net.resetLinks(old)
 	}
-	t.admit(p)
+	return p
 }
 
 // admit waits until a node that has started is linked to a peer, because /readyz keeps clients away until then.

@@ -185,10 +185,10 @@ func (t *operator) add(p *proc, options string) *question {
 	})
 }
 
-// endsAlone reports whether the operator is about to destroy a node to which no other one responds. By default, such a node confirms a job
-// without a second copy.
+// endsAlone reports whether the operator is about to destroy a node to which no other one responds. Without the majority rule, such a node
+// confirms a job without a second copy.
 func (t *operator) endsAlone(p *proc) bool {
-	return !slices.Contains(t.members, p) && p.node.Peers.View().Responsive().Empty()
+	return !slices.Contains(t.members, p) && !p.needsMajority() && p.node.Peers.View().Responsive().Empty()
 }
 
 func (t *operator) push(p *proc) *question {
@@ -207,7 +207,7 @@ func (t *operator) block() {
 func (t *operator) quiesce() {
 	t.data.paused = true
 	t.endOutage()
-	for _, q := range t.data.pending {
+	for _, q := range slices.Clone(t.data.pending) {
 		t.await(q)
 	}
 	t.advance(t.now + newsTime)

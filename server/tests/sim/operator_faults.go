@@ -3,6 +3,7 @@ package sim
 import (
 	"slices"
 
+	"github.com/disqo/disqo/cluster/quorum"
 	"github.com/disqo/disqo/store/unit"
 )
 
@@ -34,7 +35,7 @@ func (t *operator) disturbAround(absent int, step func(), cutOff ...*proc) {
 		absent++
 		healthy = without(healthy, o.node, o.other)
 	}
-	mustWork := !t.byMajority || 2*absent < t.checked
+	mustWork := t.rule == quorum.Never || 2*absent < t.checked
 	if mustWork && t.draws.IntN(2) == 0 {
 		t.checkWork(healthy)
 		t.endOutage()

@@ -106,7 +106,7 @@ type profile struct {
 	logs         logging
 	zones        int  // 0: the nodes have none
 	proxies      bool // each bus port is behind one
-	majority     bool // the plan runs with cluster-require-majority
+	majority     bool // cluster-require-majority is yes, unless the seed keeps the default
 	disque       bool // the nodes have profile disque
 
 	queues      int

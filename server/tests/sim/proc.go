@@ -8,6 +8,7 @@ import (
 
 	"github.com/disqo/disqo/aof"
 	"github.com/disqo/disqo/aof/memfs"
+	"github.com/disqo/disqo/cluster/quorum"
 	"github.com/disqo/disqo/replication"
 	"github.com/disqo/disqo/server/beanstalk"
 	"github.com/disqo/disqo/server/broker"
@@ -66,7 +67,7 @@ type proc struct {
 	kept            []*job        // those that it had before the crash
 	published       map[int]int64 // the latest message that its subscribers have got from each node
 
-	voters     string      // in its nodes.conf
+	voters     votersFile
 	lacksSince unit.Millis // since when it lacks a majority; 0: it has one
 	strangers  []*proc     // nodes that it has forgotten, although others have not
 
@@ -176,7 +177,9 @@ func (p *proc) start() {
 		Bus: &peers.Bus{
 			Name:      "sim",
 			Zone:      p.zone,
-			Joins:     max(s.o.Nodes, len(s.procs)) > 1,
+			Joins:     max(s.o.Nodes, len(s.procs)) > 1 || s.joinsItself,
+			Seeds:     []string{"sim"},
+			IsNew:     p.boot == 1,
 			Published: p.receivePublished,
 			Address:   func() (string, int, int) { return "", 0, 0 },
 			Timeout:   func() time.Duration { return nodeTimeout * time.Millisecond },
@@ -185,7 +188,7 @@ func (p *proc) start() {
 				return p.links
 			},
 			Probe: p.pingByGossip,
-			Rule:  s.rule(), Voters: p.voters, SaveVoters: func(voters string) { p.voters = voters },
+			Rule:  s.rule, Voters: p.voters.text, SaveVoters: p.saveVoters,
 		},
 	}
 	if s.wholeBrokers {
@@ -217,6 +220,7 @@ func (p *proc) start() {
 	n.Departure.SetLeaving(p.leaving)
 	n.SetPeers(s.net.peersOf(p))
 	p.links.dial()
+	p.in(joinTime, p.lookForSeeds)
 	p.tickLog()
 	p.checkAfterEvent()
 }
@@ -278,7 +282,7 @@ func (p *proc) checkAfterEvent() {
 	if q := s.clients.limited; q != nil {
 		q.watch(p)
 	}
-	if s.byMajority {
+	if s.rule != quorum.Never {
 		p.watchMajority()
 	}
 	if s.failure != nil {

@@ -54,7 +54,7 @@ func (s *sim) probeReplace() {
 	e := &editProbe{side: newSide(s.o, r, 3+r.IntN(3)), counter: s, draws: r, limited: r.IntN(4) == 0, healthy: true}
 	defer e.reportTo(s)
 	e.profile.logs = defaultLogs
-	e.byMajority = r.IntN(2) == 0
+	e.chooseRule(r.IntN(2) == 0)
 	e.startNodes()
 	e.advance(firstRound)
 	if e.limited {

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/disqo/disqo/cluster/quorum"
 	"github.com/disqo/disqo/replication/forward"
 	"github.com/disqo/disqo/server/acl"
 	"github.com/disqo/disqo/server/beanstalk"
@@ -42,6 +43,9 @@ func (s *sim) sessionConfig() *config.Set {
 func (s *sim) applyProfile() {
 	if !s.profile.disque {
 		return
+	}
+	if s.rule == quorum.FromThree {
+		s.rule = quorum.Never
 	}
 	loaded, err := config.Load([]string{"--profile", "disque", "--cluster-node-timeout", strconv.Itoa(nodeTimeout)})
 	if err != nil {

@@ -14,7 +14,7 @@ import (
 func (l *listProbe) probeSets() {
 	l.waitForMember()
 	if l.rng.IntN(4) == 0 {
-		l.scoreInPartition()
+		l.s.withoutRule(l.scoreInPartition)
 	} else {
 		l.scoreAndCrash()
 	}

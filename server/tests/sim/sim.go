@@ -6,6 +6,7 @@ import (
 	"math/rand/v2"
 	"time"
 
+	"github.com/disqo/disqo/cluster/quorum"
 	"github.com/disqo/disqo/server/config"
 	"github.com/disqo/disqo/store/nodeset"
 	"github.com/disqo/disqo/store/unit"
@@ -20,6 +21,8 @@ type Options struct {
 	Job     int           // the job whose history is written, counted from 1; 0: none; -1: all messages and replies
 	Check   string        // only this check can fail; "": all
 	History io.Writer     // where the history is written
+
+	ExplicitRule bool // cluster-require-majority is yes or no, also if the seed would keep the default
 }
 
 const (
@@ -99,7 +102,11 @@ type sim struct {
 	config     *config.Set // of all sessions
 	coroutines coroutines
 
-	byMajority   bool // cluster-require-majority is on
+	rule       quorum.Rule            // cluster-require-majority
+	voterSteps map[string]unit.Millis // when a node first had these voters
+	foundedAt  unit.Millis            // when a leader last put the majority rule in force
+
+	joinsItself  bool // a single node has the directive join too
 	wholeBrokers bool // the brokers get all callbacks of the nodes, and clients does not follow the jobs
 	logsRest     bool // the logs do no periodic work, such as their sync
 
@@ -127,7 +134,7 @@ func newSim(o Options) *sim {
 		}
 	}
 	o.Time = o.span()
-	s := &sim{o: o, rng: rand.New(rand.NewPCG(o.Seed, 1)), verify: o.Check == ""}
+	s := &sim{o: o, rng: rand.New(rand.NewPCG(o.Seed, 1)), verify: o.Check == "", rule: quorum.FromThree, voterSteps: map[string]unit.Millis{}}
 	s.profile = drawProfile(rand.New(rand.NewPCG(o.Seed, 2)))
 	if o.Check == "promise" && s.profile.logs == defaultLogs { // only the policy always makes that promise
 		s.profile.logs = syncedLogs
@@ -213,6 +220,9 @@ func (s *sim) run() {
 	case keptCheck, safeCheck, progressCheck, workCheck, replyCheck:
 		s.operate()
 		return
+	case followCheck, acceptedCheck, secondCheck, secedeCheck:
+		s.probeResize()
+		return
 	case drainsCheck, refusesCheck, reopensCheck, fairShareCheck:
 		s.fillAndDrain()
 		return
@@ -220,7 +230,7 @@ func (s *sim) run() {
 		s.compareTubes()
 		return
 	}
-	s.byMajority = s.profile.majority
+	s.chooseRule(s.profile.majority)
 	s.startNodes()
 	s.watchAcked()
 	s.watchWaits()
@@ -256,7 +266,10 @@ func (s *sim) run() {
 		q.finish()
 	}
 	s.awaitAcks()
-	s.requireMajority(false) // the probes leave too few nodes
+	rule := s.rule
+	if rule == quorum.Always { // the probes leave too few nodes
+		s.setRule(quorum.Never)
+	}
 	s.restartAll()
 	s.waitForCopies()
 	s.loseZone()
@@ -272,8 +285,8 @@ func (s *sim) run() {
 	s.probeLimits()
 	s.checkMemory()
 	s.checkNobodyWaits()
-	if s.profile.majority { // either probe must be the last one
-		s.probeMajority()
+	if rule == quorum.Always || rule == quorum.FromThree && chance(50, s.o.Seed, 142) { // either probe must be the last one
+		s.probeMajority(rule)
 	} else {
 		s.probeWrongClock()
 	}

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/disqo/disqo/cluster/quorum"
 	"github.com/disqo/disqo/store/model"
 )
 
@@ -20,6 +21,8 @@ const (
 	addSole    = "ADDJOB q " + soleBody + " 0"
 	addOnlyOne = addSole + " REPLICATE 1"
 	pushSole   = "RPUSH q " + soleBody
+
+	loweredSync = "lowered SYNC"
 
 	syncedTime = 3 * second // until the logs have synced all earlier changes
 )
@@ -51,15 +54,15 @@ var singleCopyCases = []singleCopyCase{
 	{"key", 3, confirming(addOnlyOne + " UNIQUE k")},
 	{"replacing job", 3, confirming(addOnlyOne + " UNIQUE k REPLACE")},
 	{"import with REPLICATE 1", 3, func(b *blackout) { b.confirmWords(b.here, b.importOf(addOnlyOne)) }},
-	{"lowered SYNC", 3, func(b *blackout) {
+	{loweredSync, 3, func(b *blackout) {
 		b.isolate(b.here)
 		b.confirm(b.here, addSole)
 	}},
-	{"lowered SYNC with a key", 3, func(b *blackout) {
+	{loweredSync + " with a key", 3, func(b *blackout) {
 		b.isolate(b.here)
 		b.confirm(b.here, addSole+" UNIQUE k")
 	}},
-	{"lowered SYNC of a push", 3, func(b *blackout) {
+	{loweredSync + " of a push", 3, func(b *blackout) {
 		b.isolate(b.leader)
 		b.confirm(b.leader, pushSole)
 	}},
@@ -128,6 +131,9 @@ func (s *sim) probeSingleCopy() {
 func (s *sim) runBlackout(c singleCopyCase) {
 	b := &blackout{side: newSide(s.o, rand.New(rand.NewPCG(s.o.Seed, 133)), c.nodes), name: c.name}
 	defer b.reportTo(s)
+	if strings.HasPrefix(c.name, loweredSync) { // the majority rule does not allow that
+		b.rule = quorum.Never
+	}
 	b.profile.logs = defaultLogs
 	b.profile.segment = 8 << 20 // a small one has a small buffer, which a simulated node syncs to make room
 	b.startNodes()

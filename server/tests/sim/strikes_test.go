@@ -10,6 +10,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"github.com/disqo/disqo/cluster/quorum"
 	"github.com/disqo/disqo/store/model"
 	"github.com/disqo/disqo/store/unit"
 	"github.com/disqo/disqo/store/wire"
@@ -66,7 +67,10 @@ func (k strike) run(t *testing.T, operation func(*trial)) int {
 		r.profile.logs = syncedLogs
 	}
 	r.profile.diskLag = 2
-	r.byMajority = k.majority
+	r.rule = quorum.Never
+	if k.majority {
+		r.rule = quorum.FromThree
+	}
 	r.recoverPanics(func() {
 		r.startNodes()
 		r.advance(firstRound)

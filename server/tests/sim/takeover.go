@@ -48,7 +48,7 @@ func (s *sim) checkTakeover() {
 	switch fault := draw(2, 3); {
 	case fault == 0:
 		s.faults.kill(f.victim, awayTime)
-		limit = takeoverTime
+		limit = f.victim.killTime()
 	case fault == 1 && (f.victim.alwaysSyncs() || !f.victim.logged): // otherwise finished jobs may come back
 		s.faults.powerLoss(f.victim, awayTime)
 	default:

@@ -132,7 +132,7 @@ func (m *tubeComparison) loseLeader() {
 		m.note(leader, fmt.Sprintf("stops for %d ms", down))
 		s.faults.stop(leader, down, leader.start)
 	}
-	m.advance(s.now + takeoverTime)
+	m.advance(s.now + leader.killTime())
 	body := producer.newBody()
 	m.compare(producer, "use idle", fmt.Sprintf("put 0 0 10 %d\r\n%s", len(body), body))
 	m.compareReplies(waiter, "reserve")

@@ -113,7 +113,14 @@ func (s *sim) loseZone() {
 	s.checkZoneLoss(zone, func(j *job) bool { return j.repl > 1 }, func(j *job) excuse {
 		return cmp.Or(flushedCopy.when(j.flushed), j.mayBeLost())
 	})
-	lost := s.nodesIn(zone)
+	if lost := s.nodesIn(zone); 2*len(lost) < len(s.procs) {
+		s.replaceZone(lost)
+	} else {
+		s.withoutRule(func() { s.replaceZone(lost) })
+	}
+}
+
+func (s *sim) replaceZone(lost []*proc) {
 	for _, p := range lost {
 		s.clients.checkNotLast(p)
 		s.loseForGood(p)
