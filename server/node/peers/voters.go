@@ -1,7 +1,6 @@
 package peers
 
 import (
-	"cmp"
 	"slices"
 
 	"github.com/disqo/disqo/cluster/quorum"
@@ -99,11 +98,15 @@ func (p *Peers) setVoters(named quorum.Voters) {
 	}
 }
 
-// countOn makes some voters count. A node that works keeps the backing that it has, as it would if it were cut off now.
+// countOn makes some voters count. A node that works keeps the backing that it has, as it would if it were cut off now. One that has
+// worked without the rule has none, unless it is among the voters: it may have heard of them from a minority.
 func (p *Peers) countOn(voters quorum.Voters) {
 	mj := &p.majority
 	if !slices.Equal(voters.Old, mj.voters.Old) || !slices.Equal(voters.New, mj.voters.New) {
-		until := cmp.Or(unit.Millis(mj.until.Load()), clock.Never)
+		until := unit.Millis(mj.until.Load())
+		if until == 0 && voters.Has(p.Self.NodeID()) {
+			until = clock.Never
+		}
 		mj.granted = min(until, p.clock.Now()+BackingLasts)
 	}
 	mj.voters = voters

@@ -1,6 +1,7 @@
 package sim
 
 import (
+	"slices"
 	"testing"
 	"time"
 
@@ -164,4 +165,19 @@ func TestWaitingPushFailsAtARemovedNode(t *testing.T) {
 	require.True(t, s.waitUntil(second, func() bool { return len(c.replies) == 1 }))
 	require.Contains(t, c.replies[0], "-LEAVING")
 	require.Zero(t, p.node.Shards.Jobs())
+}
+
+// A new node has worked without the rule, and then hears of the voters from a minority. It must stop at once.
+func TestNewNodeStopsWhenItHearsOfVoters(t *testing.T) {
+	t.Parallel()
+	s := threeVoters(t)
+	old := slices.Clone(s.procs)
+	fresh := []*proc{s.addNode(), s.addNode()}
+	s.net.separate(old[:1], old[1:])
+	s.net.separate(fresh, old[1:])
+	heal := s.net.separate(fresh, old[:1])
+	require.True(t, s.waitUntil(second, fresh[0].works))
+	heal()
+	require.True(t, s.waitUntil(recoveryTime, fresh[0].needsMajority))
+	require.False(t, fresh[0].works())
 }
