@@ -99,7 +99,11 @@ func (qs *Queues) fillCopies(spec *model.Spec) {
 // rule, it is at least a majority.
 func (qs *Queues) ReachableSync() uint16 {
 	v := qs.peers.View()
-	sync := v.DefaultSync(min(int(qs.defaultSync.Load()), 1+v.Available().Len()), v.Full)
+	able := v.Available().Len()
+	if v.Departure != model.Leaves { // a leaving node keeps no copy
+		able++
+	}
+	sync := v.DefaultSync(min(int(qs.defaultSync.Load()), able), v.Full)
 	return uint16(max(sync, qs.quorum()))
 }
 

@@ -1,6 +1,7 @@
 package sim
 
 import (
+	"math/rand/v2"
 	"os"
 	"testing"
 
@@ -20,4 +21,17 @@ func TestResize(t *testing.T) {
 	}
 	t.Logf("\n%v", total)
 	require.NotZero(t, total.of(secedeCheck).Made)
+}
+
+// One of two nodes is leaving, so only the other one can hold a job.
+func TestLeavingNodeOfTwoAcceptsJobs(t *testing.T) {
+	t.Parallel()
+	s := newSide(Options{Seed: 1}, rand.New(rand.NewPCG(1, 1)), 2)
+	defer s.endCoroutines()
+	s.startNodes()
+	s.advance(firstRound)
+	s.faults.setLeaving(s.procs[0], true)
+	ids := s.procs[0].addJobs("ADDJOB q job 0")
+	require.Len(t, ids, 1)
+	require.True(t, s.procs[1].hasLive(ids[0]))
 }
