@@ -1,6 +1,7 @@
 package sim
 
 import (
+	"cmp"
 	"slices"
 
 	"github.com/disqo/disqo/cluster/quorum"
@@ -17,6 +18,7 @@ const (
 	autoPercent = 75 // of the seeds do not set cluster-require-majority
 
 	unaware excuse = "has not heard of the first voters"
+	rivals  excuse = "first voters named on both sides"
 )
 
 // chooseRule is called before the first node starts. Most seeds keep the default. The others set yes or no.
@@ -112,7 +114,7 @@ func (p *proc) watchMajority() {
 // checkOneSide checks two nodes that both work, at least one of them under the rule. Their majorities must share a node, and only one of
 // them may serve as the leader. That also holds for a node that has lifted the rule, until a leader names voters again.
 func (s *sim) checkOneSide(a, b *proc) {
-	why := unaware.when(a.missesFounding() || b.missesFounding())
+	why := cmp.Or(unaware.when(a.missesFounding() || b.missesFounding()), rivals.when(s.areRivals(a, b)))
 	shared := func(p *proc) bool { return a.hasReached(p) && b.hasReached(p) }
 	if !a.hasReached(b) && s.violates("one side", nil, !slices.ContainsFunc(s.procs, shared), why) {
 		s.fail("one side", nil, "nodes %d and %d are separated, and work with majorities of %d and %d voters", a.num, b.num, a.node.Peers.Voters(), b.node.Peers.Voters())

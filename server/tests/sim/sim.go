@@ -102,9 +102,10 @@ type sim struct {
 	config     *config.Set // of all sessions
 	coroutines coroutines
 
-	rule       quorum.Rule            // cluster-require-majority
-	voterSteps map[string]unit.Millis // when a node first had these voters
-	foundedAt  unit.Millis            // when a leader last put the majority rule in force
+	rule       quorum.Rule          // cluster-require-majority
+	voterSteps map[string]voterStep // by the text of the voters
+	foundedAt  unit.Millis          // when a leader last put the majority rule in force
+	liftedAt   unit.Millis          // when one last lifted it
 
 	joinsItself  bool // a single node has the directive join too
 	wholeBrokers bool // the brokers get all callbacks of the nodes, and clients does not follow the jobs
@@ -134,7 +135,7 @@ func newSim(o Options) *sim {
 		}
 	}
 	o.Time = o.span()
-	s := &sim{o: o, rng: rand.New(rand.NewPCG(o.Seed, 1)), verify: o.Check == "", rule: quorum.FromThree, voterSteps: map[string]unit.Millis{}}
+	s := &sim{o: o, rng: rand.New(rand.NewPCG(o.Seed, 1)), verify: o.Check == "", rule: quorum.FromThree, voterSteps: map[string]voterStep{}}
 	s.profile = drawProfile(rand.New(rand.NewPCG(o.Seed, 2)))
 	if o.Check == "promise" && s.profile.logs == defaultLogs { // only the policy always makes that promise
 		s.profile.logs = syncedLogs

@@ -16,6 +16,7 @@ const staysCheck = "rule stays"
 // votersFile has the voters in the nodes.conf of a process, and what it had there before.
 type votersFile struct {
 	text     string
+	step     voterStep // that has led to these voters
 	named    quorum.Voters
 	obeyed   bool        // the node has run under the rule with named voters, and no leader has lifted it since
 	liftedAt unit.Millis // when a leader took the step that has last ended the rule at this node
@@ -23,6 +24,9 @@ type votersFile struct {
 	enough      []nodeset.ID // the latest voters that were at least three
 	enoughSince unit.Millis
 }
+
+// voterStep says when a leader has named some voters, and when one named the first voters from which they descend.
+type voterStep struct{ at, foundedAt unit.Millis }
 
 // saveVoters implements peers.Bus.SaveVoters.
 func (p *proc) saveVoters(text string) {
@@ -34,14 +38,14 @@ func (p *proc) saveVoters(text string) {
 	}
 	named, _ := quorum.Parse(text) // checkRuleStays finds a node that has lost its voters
 	if _, taken := s.voterSteps[text]; !taken {
-		s.voterSteps[text] = s.now
-		p.noteStep(named)
+		s.voterSteps[text] = p.noteStep(named)
 	}
+	f.step = s.voterSteps[text]
 	f.text = text
 	f.named = named
 	if isLift(named) {
 		f.obeyed = false
-		f.liftedAt = s.voterSteps[text]
+		f.liftedAt = f.step.at
 	}
 	if len(named.New) >= quorum.Fewest && !slices.Equal(named.New, f.enough) {
 		f.enough = named.New
@@ -53,14 +57,23 @@ func (p *proc) saveVoters(text string) {
 func isLift(v quorum.Voters) bool { return v.Version > 0 && !v.Exist() }
 
 // noteStep is called when a node is the first to have some voters.
-func (p *proc) noteStep(next quorum.Voters) {
+func (p *proc) noteStep(next quorum.Voters) voterStep {
 	s := p.s
-	if next.Exist() && !p.voters.named.Exist() {
+	step := voterStep{at: s.now, foundedAt: p.voters.step.foundedAt}
+	switch {
+	case isLift(next):
+		s.liftedAt = s.now
+		p.checkLift()
+	case next.Exist() && !p.voters.named.Exist():
 		s.foundedAt = s.now
+		step.foundedAt = s.now
 	}
-	if !isLift(next) {
-		return
-	}
+	return step
+}
+
+// checkLift is called when a leader lifts the rule.
+func (p *proc) checkLift() {
+	s := p.s
 	hasGone := func(id nodeset.ID) bool { return s.wasTakenAway(id, p.voters.enoughSince) }
 	stay := slices.DeleteFunc(slices.Clone(p.voters.enough), hasGone)
 	if s.violates(staysCheck, nil, s.rule == quorum.Always || len(stay) >= quorum.Fewest) {
@@ -88,6 +101,12 @@ func (p *proc) checkRuleStays() {
 
 // missesFounding reports whether a node has been without the rule since before a leader last put it in force.
 func (p *proc) missesFounding() bool { return !p.needsMajority() && p.voters.liftedAt <= p.s.foundedAt }
+
+// areRivals reports whether two groups of nodes without the rule have each named first voters, as they can in a partition.
+func (s *sim) areRivals(a, b *proc) bool {
+	first := min(a.voters.step.foundedAt, b.voters.step.foundedAt)
+	return s.rule == quorum.FromThree && first > s.liftedAt && a.voters.step.foundedAt != b.voters.step.foundedAt
+}
 
 // numbersOf returns the numbers of those nodes that still exist, in ascending order.
 func (s *sim) numbersOf(ids []nodeset.ID) (numbers []int) {
