@@ -25,7 +25,7 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "{{ $labels.instance }} runs, but cannot work"
-          description: "Its disk hangs, a firewall blocks it, it lacks a majority, or it was removed or cloned. /readyz has the reason."
+          description: "Its disk hangs, a firewall blocks it, it lacks a majority, or it was removed or cloned. The dashboard and health_reason in INFO say why."
       # The cause is not a label of the alert, because a new cause would restart the one-minute wait.
       - alert: DisqoRefusesJobs
         expr: max without (cause) (disqo_refuses_new_jobs) == 1 or disqo_aof_failed == 1
@@ -58,7 +58,15 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "{{ $labels.instance }} has join, but has found no other node"
-          description: "Its jobs have no copies. Run disqo --configcheck, and check join, cluster-secret and the firewall."
+          description: "It refuses jobs, or keeps them without copies. Run disqo --configcheck, and check join, cluster-secret and the firewall."
+      # A rolling upgrade has 30 minutes. The nodes count together, because each one restarts.
+      - alert: DisqoUnprotected
+        expr: max by (job) (disqo_cluster_unprotected) == 1
+        for: 30m
+        labels: {severity: warning}
+        annotations:
+          summary: "The majority rule does not protect the cluster {{ $labels.job }}"
+          description: "In a network partition, both sides would run the same jobs. The dashboard and health_reason in INFO name the nodes to upgrade, start or forget."
       # A rolling restart with a new configuration has 15 minutes.
       - alert: DisqoConfigDiffers
         expr: max by (job, directive) (disqo_config_differing_peers) > 0

@@ -114,6 +114,7 @@ func New(o Options) (*Server, error) {
 	s.Config.OnChange(s.Apply)
 	s.commands.Parts[owedPart] = session.Part{Run: s.answerOwed, Arity: 3}
 	s.commands.Parts[driftPart] = session.Part{Run: s.answerDrift, Arity: 2}
+	s.commands.Parts[backend.HealthPart] = session.Part{Run: backend.AnswerHealth, Arity: 1}
 	return s, nil
 }
 

@@ -2,6 +2,7 @@ package httpapi
 
 import (
 	"fmt"
+	"maps"
 	"net/http"
 	"sync"
 	"time"
@@ -188,6 +189,9 @@ func (b *broadcaster) refresh(sampled bool) *frame {
 		b.nodesSince = now
 	}
 	b.node = newNodeFrame(&f)
+	if len(b.subscribers) > 0 { // otherwise the peers need not be asked
+		maps.Copy(b.node.Health, b.broker.PeerHealth())
+	}
 	b.node.Dashboard = b.broker.Dashboard()
 	if err := b.broker.Ready(); err != nil {
 		b.node.NotReady = err.Error()

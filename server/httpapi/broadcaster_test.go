@@ -33,6 +33,7 @@ type brokerState struct {
 }
 
 func (s *fakeBroker) Ready() error                  { return NotReady("it is a test") }
+func (s *fakeBroker) PeerHealth() map[string]Health { return nil }
 func (s *fakeBroker) Full() string                  { return "" }
 func (s *fakeBroker) Admits(string) bool            { return true }
 func (s *fakeBroker) Open() bool                    { return true }

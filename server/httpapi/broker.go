@@ -27,6 +27,9 @@ type Broker interface {
 	MaySeeStats(login Login, queues bool) error
 	// Stats returns the statistics of the node for metrics and the dashboard.
 	Stats() Stats
+	// PeerHealth returns the health of those peers that have recently reported a problem, by id. It asks them again in the background.
+	// The caller must not modify the result.
+	PeerHealth() map[string]Health
 	// Queues returns at most QueuesMax queues: first those that need attention, then those that it returned the last time.
 	Queues() []model.QueueStat
 	// EachQueue calls do with every queue of this node. do must not block.

@@ -86,7 +86,8 @@ type nodeFrame struct {
 
 	Admission admissionFrame `json:"admission"`
 
-	Drift map[string][]string `json:"configDiffers,omitempty"` // the ids of the peers that differ, by directive
+	Drift  map[string][]string `json:"configDiffers,omitempty"` // the ids of the peers that differ, by directive
+	Health map[string]Health   `json:"health,omitempty"`        // of the nodes that report a problem, by id
 
 	Retrying int     `json:"retrying"` // in the cluster: the delayed jobs that have failed before
 	Done     float64 `json:"done"`     // in the cluster: deliveries per second, see rateSamples
@@ -182,6 +183,10 @@ func newNodeFrame(f *Stats) nodeFrame {
 		n.Jobs[state] = f.Jobs.Jobs[k]
 	}
 	n.Unjoined = f.Unjoined
+	n.Health = map[string]Health{}
+	if f.Health.Name != "" {
+		n.Health[f.ID] = f.Health
+	}
 	n.Drift = map[string][]string{}
 	for directive, peers := range f.Drift {
 		if len(peers) > 0 {

@@ -290,6 +290,9 @@ func clusterAnswers(k *contract) {
 	a.await("getQueue", "far", "len:1")
 	a.readAll("far")
 	a.watch("configDiffers")
+	holder.c.ConfigSet("cluster-require-majority", "no")
+	a.watch("health")
+	holder.c.ConfigSet("cluster-require-majority", "auto")
 	servertest.Until(k.t, "a node may stop", time.Minute, func() bool { return !strings.HasPrefix(a.c.Do("CLUSTER", "CANSTOP"), "-") })
 	a.call(200, "checkStop", "", "", nil)
 

@@ -47,13 +47,22 @@ type Stats struct {
 	Unjoined             bool   // it has the directive join, but knows no other node
 	Leader               string // its id; "" while there is none
 	Leaving              bool
-	Sick                 bool  // the node cannot work
+	Voters               int  // 0 while the majority rule is not in force
+	Unprotected          bool // the majority rule should protect the cluster, but does not
+	Health               Health
 	LinksSent, LinksRead int64 // bytes
 	BadMessages          int64
 	Copies               Histogram // how long ADDJOBs waited for copies
 	LostCopies           model.RepairCounts
 
 	Drift map[string][]string // for each directive that must be equal, the ids of the peers that differ
+}
+
+// Health says what is wrong with a node, as INFO does. The zero value is that of a healthy node.
+type Health struct {
+	Name   string `json:"name"`
+	Reason string `json:"reason"`
+	Sick   bool   `json:"sick"` // the node cannot work
 }
 
 // MemoryPart is the memory that is used for one purpose.

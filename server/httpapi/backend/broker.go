@@ -36,6 +36,7 @@ type Backend struct {
 	Options
 	broadcasts *broadcasts
 	listed     listedQueues
+	health     peerHealth
 }
 
 // New returns a backend that keeps the RestMQ policies of queues in policyFile. The file need not exist yet.
@@ -221,7 +222,7 @@ func (b *Backend) Stats() httpapi.Stats {
 		Channels: subscriptions.Channels, Patterns: subscriptions.Patterns, Subscribers: subscriptions.Clients, Unpublished: s.Node.Publisher.Unpublished(),
 		Jobs: s.Node.Shards.Counts(), QueueCount: s.Node.Shards.Queues(),
 		MemoryUsed: s.Node.Shards.Used(), MemoryMax: s.Config.Get().MaxMemory,
-		Log: s.Node.AOF.Info(), Loading: s.Loading(), Sick: s.Sickness() != nil,
+		Log: s.Node.AOF.Info(), Loading: s.Loading(), Health: healthOf(s),
 		Known: s.Node.Peers.Size(), Reachable: s.Node.Peers.Reachable(), LostCopies: s.Node.Recovery.Copies(), Leaving: s.Node.Self.Leaving(),
 		Leader: s.LeaderID(), Copies: histogram(&st.Copies), Now: s.Node.Time.Now(),
 	}
@@ -256,6 +257,8 @@ func (b *Backend) Stats() httpapi.Stats {
 	out.BadMessages, _ = s.Node.BadMessages()
 	out.Drift = s.Drift.Differences()
 	out.Unjoined = s.Unjoined()
+	out.Voters = s.Node.Peers.Voters()
+	out.Unprotected = s.Node.Peers.RuleGap().Name != ""
 	return out
 }
 

@@ -4,6 +4,7 @@ import { charts, meter, spark } from './chart.js'
 import { driftWarning } from './drift.js'
 import { expiryWarning } from './expired.js'
 import { failingQueues, failingSince } from './failing.js'
+import { healthOf, healthWarning } from './health.js'
 import { idleWorkers } from './idle.js'
 import { live, now, series, totals } from './live.js'
 import { isSilent } from './membership.js'
@@ -114,8 +115,11 @@ function memoryText({ admission, memoryUsedBytes, memoryMaxBytes }) {
 }
 
 function stateBadge(n) {
+  const health = healthOf(n)
+  if (health?.sick) return badge(health.name, 'bad')
   if (n.state !== 'up' && n.state !== 'ready') return badge(n.state, n.state === 'failed' ? 'bad' : 'warn')
-  return refusalLabel(n) ? badge(refusalLabel(n), 'bad') : badge(n.state, 'good')
+  if (refusalLabel(n)) return badge(refusalLabel(n), 'bad')
+  return health ? badge(health.name, 'warn') : badge(n.state, 'good')
 }
 
 function nodes() {
@@ -167,6 +171,7 @@ export function overview(_, leaving) {
   const failing = failingQueues()
   const unknown = unknownTasks(leaving)
   const partial = h('p', { class: 'problem warn', hidden: true })
+  const health = healthWarning()
   const refusal = refusalWarning()
   const drift = driftWarning()
   const expired = expiryWarning()
@@ -224,6 +229,7 @@ export function overview(_, leaving) {
     text(here, `${jobsHere(jobs)} It has ${rate(node.in)} in /s and ${rate(node.out)} out /s. Of its ${count(node.clients)} clients, ${count(node.blocked)} wait for a job.`)
     clusterFigures.update({ ...all, consumers: node.cluster ? countIdle(all.consumers) : all.consumers })
     say(partial, partialTotals())
+    health.update()
     refusal.update()
     drift.update()
     expired.update()
@@ -251,7 +257,7 @@ export function overview(_, leaving) {
 
   const el = h('div', { class: 'overview' },
     h('h1', { class: 'hidden' }, 'Overview'),
-    refusal.el, partial, drift.el, failing.el, unknown.el, expired.el, clusterSection, ownFigures.el, graphs.el,
+    health.el, refusal.el, partial, drift.el, failing.el, unknown.el, expired.el, clusterSection, ownFigures.el, graphs.el,
     h('section', { id: 'queue-list' },
       h('div', { class: 'head' }, h('h2', null, 'Queues ', total), h('label', { class: 'hidden', for: 'filter' }, 'Filter queues'), filter),
       rest, h('div', { class: 'card' }, queues.el, empty), more),
