@@ -78,7 +78,7 @@ func (p *display) head(width int) []line {
 	if p.away != "" {
 		first = line{{bad, p.away}}
 	}
-	return slices.Concat([]line{first, p.memory(width)}, p.refusal(), []line{
+	return slices.Concat([]line{first, p.memory(width)}, p.health(width), p.refusal(), []line{
 		{{plain, p.jobs()}},
 		append(line{{plain, fmt.Sprintf("clients %s, %s blocked   ops/s %s   aof ", formatCount(s.number("connected_clients")),
 			formatCount(s.number("blocked_clients")), formatCount(s.number("instantaneous_ops_per_sec")))}}, p.log()...),
@@ -118,6 +118,8 @@ func (p *display) jobs() string {
 func (s *sample) gaps() (list []line) {
 	add := func(format string, a ...any) { list = append(list, line{{warn, fmt.Sprintf(format, a...)}}) }
 	switch {
+	case s.refused:
+		add("incomplete: this node cannot report the queues")
 	case len(s.queues) == 0 || !s.more:
 	case s.cluster:
 		add("only %d queues of the cluster were looked at and counted", len(s.queues))

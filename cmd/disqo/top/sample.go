@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/disqo/disqo/cmd/disqo/client"
+	"github.com/disqo/disqo/server/resp"
 )
 
 const (
@@ -30,6 +31,7 @@ type sample struct {
 
 	cluster bool     // the queues are those of all nodes
 	silent  []string // ids of the nodes that did not answer
+	refused bool     // the node is unhealthy, and has refused a question about its queues
 }
 
 // queue has the fields of QSTAT FULL or CLUSTER. in and out count the jobs since the queue was created.
@@ -73,22 +75,34 @@ func takeSample(ctx context.Context, c *client.Conn, nodeOnly bool) (*sample, er
 	}
 	s.nodes = parseNodes(text, s.info)
 	s.cluster = len(s.nodes) > 1 && !nodeOnly
-	names, err := s.scan(ctx, c)
+	err = s.readQueues(ctx, c)
+	if reply, ok := errors.AsType[resp.ErrorReply](err); ok && strings.HasPrefix(string(reply), "LEAVING ") {
+		return &sample{at: s.at, info: s.info, nodes: s.nodes, refused: true}, nil
+	}
 	if err != nil {
 		return nil, err
 	}
+	return s, nil
+}
+
+// readQueues adds the queues to the sample.
+func (s *sample) readQueues(ctx context.Context, c *client.Conn) error {
+	names, err := s.scan(ctx, c)
+	if err != nil {
+		return err
+	}
 	if s.more || s.seesAllJobs() {
 		if names, err = s.preferUrgent(ctx, c, names); err != nil {
-			return nil, err
+			return err
 		}
 	}
 	s.at = time.Now()
 	for batch := range slices.Chunk(names, statBatch) {
 		if err := s.stat(ctx, c, batch); err != nil {
-			return nil, err
+			return err
 		}
 	}
-	return s, nil
+	return nil
 }
 
 // scan returns the names of the queues without duplicates.
