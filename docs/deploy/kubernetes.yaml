@@ -20,8 +20,6 @@ metadata:
 data:
   disqo.conf: |
     include secret.conf
-    # Recommended for a new cluster: see docs/reference/configuration.md.
-    #cluster-require-majority yes
     dir /data
     port 7711
     http-port 8711
