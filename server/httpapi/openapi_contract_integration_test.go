@@ -5,6 +5,7 @@ package httpapi_test
 import (
 	"bufio"
 	"bytes"
+	"cmp"
 	"encoding/json"
 	"io"
 	"maps"
@@ -127,7 +128,7 @@ func (k *contract) note(ref *openapi3.SchemaRef, value any) {
 		}
 		for name, item := range value {
 			k.seen[s][name] = true
-			k.note(s.Properties[name], item)
+			k.note(cmp.Or(s.Properties[name], s.AdditionalProperties.Schema), item)
 		}
 	}
 }
