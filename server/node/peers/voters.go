@@ -48,6 +48,7 @@ func (p *Peers) loadVoters() {
 	if mj.rule == quorum.Never {
 		named = quorum.Voters{}
 	}
+	p.Bus.IsNew = p.Bus.IsNew || p.Bus.Voters == quorum.Voters{}.String() // see saveVoters
 	if p.Bus.Joins && (mj.rule == quorum.Always || named.Exist() || p.seeksCluster(nil)) {
 		mj.until.Store(1)
 	}
@@ -88,8 +89,15 @@ func (p *Peers) setVoters(named quorum.Voters) {
 	if mj.rule != quorum.Never {
 		mj.text = named.String()
 	}
+	p.saveVoters()
+}
+
+// saveVoters keeps the named voters for the next start. A new node that still seeks its cluster saves the empty ones, so it goes on seeking
+// after a restart.
+func (p *Peers) saveVoters() {
+	mj := &p.majority
 	saved := ""
-	if named.Version > 0 {
+	if mj.named.Version > 0 || mj.rule == quorum.FromThree && p.seeksCluster(nil) {
 		saved = mj.text
 	}
 	if saved != p.Bus.Voters {
@@ -159,6 +167,7 @@ func (p *Peers) learnVoters(now unit.Millis, members []*member) {
 		voters.Version = mj.named.Version
 	}
 	p.countOn(voters)
+	p.saveVoters()
 }
 
 // seeksCluster reports whether the node must hear from a peer before it works. It may have lost its disk, and be cut off from a cluster

@@ -94,6 +94,8 @@ func (t *resizer) secede() {
 	stranger := t.startAt(nil)
 	t.net.separate([]*proc{stranger}, without(t.procs, stranger))
 	t.checkRefused(append(slices.Clip(c.sides[0]), stranger))
+	t.restartAtOnce(stranger)
+	t.checkRefused([]*proc{stranger})
 }
 
 func (t *resizer) restartAtOnce(p *proc) {
