@@ -83,7 +83,7 @@ func TestProductionGuide(t *testing.T) {
 	sh := openTerminal(t, brokerPrograms(t))
 	setUpProduction(sh)
 	require.Equal(t, "cluster-name\nshop-production\n", sh.run("admin CONFIG GET cluster-name"))
-	require.Equal(t, "cluster-require-majority\nyes\n", sh.run("admin CONFIG GET cluster-require-majority"))
+	require.Equal(t, "cluster-require-majority\nauto\n", sh.run("admin CONFIG GET cluster-require-majority"))
 	checkPermissionsOfApp(sh)
 	checkBackups(sh)
 }
