@@ -20,17 +20,26 @@ type testCluster struct {
 	security   *process.Security // may be nil
 }
 
-// cluster starts n nodes, on ports where they can be restarted.
+// cluster starts n nodes, on ports where they can be restarted. From three nodes on, it waits until the majority rule is in force.
 func cluster(t *testing.T, n int, directives ...string) *testCluster {
 	t.Helper()
 	s := &testCluster{t: t, directives: directives, security: servertest.SecureIfAsked(t)}
 	for range n {
-		p := s.start(t.TempDir(), process.FreePort())
-		s.nodes = append(s.nodes, p)
-		s.c = append(s.c, p.Dial(t))
+		s.add(process.FreePort())
 	}
 	servertest.JoinProcesses(t, s.nodes...)
+	for _, c := range s.c {
+		s.eventually("all nodes vote", func() bool { return n < 3 || c.InfoNumber("cluster_voters") == n })
+	}
 	return s
+}
+
+// add starts a node with an empty directory.
+func (s *testCluster) add(port int) {
+	s.t.Helper()
+	p := s.start(s.t.TempDir(), port)
+	s.nodes = append(s.nodes, p)
+	s.c = append(s.c, p.Dial(s.t))
 }
 
 // start starts a process with the directives of the cluster.
