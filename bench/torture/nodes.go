@@ -10,9 +10,11 @@ import (
 	"path/filepath"
 	"slices"
 	"strconv"
+	"strings"
 	"sync/atomic"
 	"time"
 
+	"github.com/disqo/disqo/server/resp"
 	"github.com/disqo/disqo/server/resp/respconn"
 	"github.com/disqo/disqo/server/tests/process"
 )
@@ -85,7 +87,10 @@ func startNodes(ctx context.Context, o *ClusterOptions, fault, dir string) (ns *
 			return ns, err
 		}
 	}
-	return ns, ns.meet(ctx)
+	if err = ns.meet(ctx); err != nil {
+		return ns, err
+	}
+	return ns, ns.awaitSafe(ctx) // the last nodes get their votes some seconds after they have joined
 }
 
 // close ends all nodes and the network.
@@ -174,10 +179,24 @@ func (ns *nodes) terminate(i int) error {
 	return nil
 }
 
-// restart ends each of the nodes with SIGTERM and starts it again. It waits until the node reaches all others before it
-// goes on with the next.
+// awaitSafe waits until the cluster can lose any one node. A broker without CLUSTER CANSTOP has no objections.
+func (ns *nodes) awaitSafe(ctx context.Context) error {
+	return ns.until(ctx, func() error {
+		_, err := ns.ask(ctx, 0, "CLUSTER", "CANSTOP")
+		if reply, ok := errors.AsType[resp.ErrorReply](err); ok && strings.HasPrefix(string(reply), "ERR ") {
+			return nil
+		}
+		return err
+	})
+}
+
+// restart is the manual's rolling restart. It ends each of the nodes with SIGTERM as soon as that is safe, starts it again, and waits
+// until it reaches all others.
 func (ns *nodes) restart(ctx context.Context, list []int) error {
 	for _, i := range list {
+		if err := ns.awaitSafe(ctx); err != nil {
+			return err
+		}
 		if err := ns.terminate(i); err != nil {
 			return err
 		}

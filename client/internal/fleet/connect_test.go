@@ -122,7 +122,8 @@ func TestConnectWhileRefused(t *testing.T) {
 func TestConnectAnewThroughLoadBalancer(t *testing.T) {
 	t.Parallel()
 	healthy := startNode(t)
-	cutOff := startNode(t, "--cluster-require-majority", "yes", "--join", "127.0.0.1:"+fmt.Sprint(newPort()))
+	cutOff := startNode(t, "--join", fmt.Sprint("127.0.0.1:", newPort()), fmt.Sprint("127.0.0.1:", newPort())) // two of three nodes are missing
+	cutOff.Dial(t).AwaitHealth("no-majority")
 	newScenario(t, allDrivers, healthy).step("add", func(t *testing.T, a *app) {
 		a.Nodes = []string{cutOff.Addr, healthy.Addr, healthy.Addr}
 		a.behindProxy()

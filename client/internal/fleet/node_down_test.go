@@ -23,9 +23,9 @@ func (a *app) requireState(want any, id string) {
 func TestAnswersWhileNodeIsDown(t *testing.T) {
 	t.Parallel()
 	for name, directives := range map[string]string{
-		"default":    "",
-		"node-scope": "--command-scope node",
-		"majority":   "--cluster-require-majority yes",
+		"default":     "",
+		"node-scope":  "--command-scope node",
+		"no-majority": "--cluster-require-majority no",
 	} {
 		for _, end := range []string{"stopped", "killed"} {
 			t.Run(name+"-"+end, func(t *testing.T) {

@@ -90,7 +90,7 @@ func startProductionCluster(t *testing.T) (nodes []*node) {
 	var processes []*servertest.Process
 	for range 3 {
 		dir := servertest.SmallDisk(t, 32<<20)
-		n := startSecuredNode(t, security, "--dir", dir, "--cluster-require-majority", "yes")
+		n := startSecuredNode(t, security, "--dir", dir)
 		nodes = append(nodes, n)
 		processes = append(processes, n.Process)
 	}
