@@ -153,6 +153,19 @@ func (f *cluster) waitEmpty(within time.Duration) time.Duration {
 	})
 }
 
+// drain makes the node leave, and waits until it has no jobs.
+func (c container) drain(t *testing.T) time.Duration {
+	t.Helper()
+	require.Equal(t, "OK", must(t, c.addr, "CLUSTER", "LEAVING", "yes"))
+	return eventually(t, startTimeout, "the leaving node has no jobs", func() string {
+		left, err := c.jobs()
+		if err != nil {
+			return err.Error()
+		}
+		return strings.TrimPrefix(left, "0")
+	})
+}
+
 // jobs returns the number of jobs that the node has.
 func (c container) jobs() (string, error) {
 	info, err := ask(c.addr, "INFO", "jobs")

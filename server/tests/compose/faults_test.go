@@ -106,15 +106,7 @@ func (r *run) removeNode() {
 	c := r.f.node(5)
 	id := must(r.t, c.addr, "CLUSTER", "MYID")
 	kept := r.addDelayed(c)
-	require.Equal(r.t, "OK", must(r.t, c.addr, "CLUSTER", "LEAVING", "yes"))
-	took := eventually(r.t, startTimeout, "the leaving node has no jobs", func() string {
-		left, err := c.jobs()
-		if err != nil {
-			return err.Error()
-		}
-		return strings.TrimPrefix(left, "0")
-	})
-	r.t.Logf("  it had no jobs %.1fs after CLUSTER LEAVING", took.Seconds())
+	r.t.Logf("  it had no jobs %.1fs after CLUSTER LEAVING", c.drain(r.t).Seconds())
 	r.p.scale(4)
 	for _, other := range r.f.refresh() {
 		require.NotEqual(r.t, c.id, other.id, "Compose must remove the newest node")
