@@ -19,6 +19,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/disqo/disqo/server/tests/servertest"
 	"github.com/disqo/disqo/server/tests/threads"
 )
 
@@ -98,10 +99,8 @@ func (p *project) checkOut() {
 // build makes the image as "make image" does, with the program from the sources in dir.
 func (p *project) build(dir string) {
 	p.write("docker/disqo.conf", read(p.t, p.dir, "docker/disqo.conf")+fmt.Sprintf("procs %d\n", threads.Count))
-	dir, err := filepath.Abs(dir)
-	require.NoError(p.t, err)
-	program := filepath.Join(p.dir, "bin", "disqo")
-	p.run([]string{"CGO_ENABLED=0"}, "go", "build", "-C", dir, "-trimpath", "-ldflags=-w", "-o", program, "./cmd/disqo")
+	p.t.Setenv("CGO_ENABLED", "0")
+	servertest.Build(p.t, dir, filepath.Join(p.dir, "bin", "disqo"), "-trimpath", "./cmd/disqo")
 	p.run([]string{oldBuilder}, "docker", "build", "-t", p.name, "-f", "Dockerfile.prebuilt", ".")
 	p.images = append(p.images, p.docker("images", "-q", p.name))
 }
