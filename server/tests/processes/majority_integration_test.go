@@ -60,8 +60,10 @@ func TestOneOfTwoStops(t *testing.T) {
 			s := cluster(t, 2)
 			for down, p := range s.nodes {
 				require.NoError(t, p.Cmd.Process.Signal(signal))
+				for p.Alive() { // without a pause, so that some copies are on their way to the node
+					s.c[1-down].Job("meanwhile", "b")
+				}
 				s.keepsServing(1 - down)
-				p.ExitCode(t)
 				s.restart(down)
 				s.keepsServing(0, 1)
 				s.requireVoters(0)
