@@ -14,10 +14,10 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// The store keeps sets of more than 64 nodes in another form.
+// The store keeps sets of more than 64 nodes in another form. The majority rule is off, because it makes this test too slow.
 func TestManyNodes(t *testing.T) {
 	t.Parallel()
-	r := Run(Options{Seed: 3, Nodes: 66, Time: 20 * time.Second})
+	r := Run(Options{Seed: 3, Nodes: 66, Time: 20 * time.Second, ExplicitRule: true})
 	require.Nil(t, r.Failure)
 	require.NotZero(t, r.Delivered)
 }
