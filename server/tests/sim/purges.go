@@ -38,7 +38,8 @@ func (c *clients) purge(p *proc, step *Step) {
 
 func (c *clients) purgeAt(p *proc, step *Step, queue string, bcast bool) {
 	s := c.s
-	if waitsForLeader := p.node.Leader.IsList([]byte(queue)) && !p.servesList(queue); waitsForLeader || !p.accepts() {
+	waitsForLeader := p.node.Leader.IsList([]byte(queue)) && !p.servesList(queue)
+	if waitsForLeader || p.node.Peers.AwaitsMajority() || !p.accepts() {
 		return
 	}
 	c.identifyRuns()
