@@ -7,6 +7,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/disqo/disqo/cluster/quorum"
 	"github.com/disqo/disqo/store/jobid"
 	"github.com/disqo/disqo/store/model"
 	"github.com/disqo/disqo/store/wire"
@@ -91,4 +92,30 @@ func TestSeparatedFromMove(t *testing.T) {
 	require.Empty(t, s.separatedFromMove(j, former, former), "one id")
 	j.agreedAt = 2 * second
 	require.Empty(t, s.separatedFromMove(j, former, latest), "all holders have heard of the move")
+}
+
+// The leader moves an element, and is killed before any holder hears of it. When it returns, it tells the new leader long before it has
+// its vote and can offer the element. That must stay in one of the lists meanwhile.
+func TestLateMoveKeepsTheElementInAList(t *testing.T) {
+	t.Parallel()
+	s := newSide(Options{Seed: 1}, rand.New(rand.NewPCG(1, 1)), 3)
+	defer s.endCoroutines()
+	s.rule = quorum.FromThree
+	s.profile.logs = syncedLogs
+	s.startNodes()
+	s.advance(firstRound)
+	old := s.checkOneLeader(s.procs, 0)
+	others := without(s.procs, old)
+	old.askAndWait("RPUSH from element", "RPUSH to other")
+	s.advance(s.now + newsTime)
+	heal := s.net.separate([]*proc{old}, others)
+	old.begin("LMOVE from to LEFT LEFT")
+	s.advance(s.now + newsTime)
+	s.faults.kill(old, never)
+	heal()
+	leader := s.checkOneLeader(others, old.killTime())
+	s.faults.restart(old)
+	length := func(list string) int { return leader.node.Shards.QueueLen([]byte(list)) }
+	require.False(t, s.waitUntil(recoveryTime, func() bool { return length("from")+length("to") != 2 }))
+	require.Equal(t, 2, length("to"))
 }

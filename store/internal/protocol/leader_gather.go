@@ -264,6 +264,19 @@ func (g *Gathering) QueueElements(now unit.Millis, cursor *model.Cursor, stage w
 	return missing
 }
 
+// queueMoved is called when a former leader has moved an element that was queued here. If this node leads, it queues the new id at once,
+// because the other one may not make its offer for some time.
+func (g *Gathering) queueMoved(now unit.Millis, h jobid.Handle, fx *model.Effects) {
+	s := g.shard
+	if h == 0 || !s.Table.View().Role.Leads() || !s.Table.IsStandby(h) || !s.isGathered(h) {
+		return
+	}
+	j := s.Table.Slot(h)
+	s.Queues.QueueGathered(now, h, j)
+	s.Table.JournalState(h, table.NotAwaited, fx)
+	s.serveWaiters(now, s.Queues.JobQueue(j), fx)
+}
+
 // isNeeded reports whether a new leader has only a copy of a job that belongs in its queue, and that no offer leaves to it: a job under
 // limits, or an element whose delay is over.
 func (g *Gathering) isNeeded(now unit.Millis, h jobid.Handle) bool {

@@ -298,8 +298,12 @@ func (s *Shard) ReceiveMoved(now unit.Millis, to *Shard, sender nodeset.Node, m 
 		if old.Attributes != nil {
 			moved.Attributes = renewed(old.Attributes)
 		}
+		wasQueued := old.State == model.Queued
 		if to.takeCopy(now, sender, moved, fx) != nil {
 			return
+		}
+		if wasQueued {
+			to.Gathering.queueMoved(now, to.Table.Handle(&m.ID), fx)
 		}
 	}
 	s.onSetAck(now, sender, &wire.SetAck{ID: m.OldID, Holders: m.Holders}, m.ID, fx)
