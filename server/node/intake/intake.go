@@ -52,7 +52,7 @@ func (in *Intake) takeMessage(sh *shards.Shard, from nodeset.Node, e wire.Envelo
 		if m.ForLeader && in.leader.Leads() {
 			return in.takeElement(sh, from, e, &m.Copy)
 		}
-		return in.takesCopies() && in.takeCopy(sh, from, e, &m.Copy)
+		return in.peers.TakesCopies() && in.takeCopy(sh, from, e, &m.Copy)
 	case *wire.YourJob:
 		return in.takeHandover(sh, from, e, m)
 	case *wire.GiveBack: // the sender does not repeat it
@@ -84,15 +84,6 @@ func classOf(c *wire.Copy) admission.Class {
 	return admission.New
 }
 
-// takesCopies reports whether this node stays, or leaves but is still needed for a majority.
-func (in *Intake) takesCopies() bool {
-	self := &in.peers.Self
-	if !self.Leaving() {
-		return true
-	}
-	return !self.Ending() && in.peers.View().NeedsLeavers
-}
-
 // The values of the argument onlyHeld.
 const (
 	bodyIsHeld   = true
@@ -105,7 +96,7 @@ const (
 // Invariant: no job arrives after the node has stopped taking copies. Only the shard's lock makes that certain.
 func (in *Intake) receiveCopy(sh *shards.Shard, from nodeset.Node, e wire.Envelope, need shards.Reservation, onlyHeld bool) (taken bool, err error) {
 	err = in.shards.Apply(sh, need, &shards.AOFPos{}, func(s *store.Shard, now unit.Millis, fx *model.Effects) {
-		taken = in.takesCopies()
+		taken = in.peers.TakesCopies()
 		if taken && onlyHeld {
 			taken = s.HasBody(&e.Message.(*wire.YourJob).Copy)
 		}
@@ -254,7 +245,7 @@ func (in *Intake) takeAll(sh *shards.Shard, from nodeset.Node, batch []wire.Enve
 		return false
 	}
 	err := in.shards.Apply(sh, need, &shards.AOFPos{}, func(s *store.Shard, now unit.Millis, fx *model.Effects) {
-		taken = !bringsJobs || in.takesCopies()
+		taken = !bringsJobs || in.peers.TakesCopies()
 		if !taken {
 			return
 		}

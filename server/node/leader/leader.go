@@ -137,6 +137,7 @@ func (l *Leader) Refresh() {
 	l.peers.Publish(now, d)
 	l.checkedAt.Store(int64(now))
 	l.sendStatus(now, d)
+	l.peers.NoteStatusSent(d.View)
 	l.mu.Unlock()
 	if changed {
 		l.workSoon()

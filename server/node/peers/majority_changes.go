@@ -54,7 +54,7 @@ func (p *Peers) ShedsVoters() bool {
 	}
 	living := p.livingNodes()
 	hasLeft := func(id nodeset.ID) bool {
-		return !slices.Contains(living, id) && (p.members[id] == nil || p.members[id].Leaving)
+		return !slices.Contains(living, id) && (p.members[id] == nil || p.members[id].isLeaving())
 	}
 	tooFew := mj.rule == quorum.FromThree && len(mj.named.New) < quorum.Fewest
 	return tooFew || mj.named.AreChanging() || slices.ContainsFunc(mj.named.New, hasLeft)
@@ -64,7 +64,7 @@ func (p *Peers) ShedsVoters() bool {
 func (p *Peers) IsNeededToVote() bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	leaves := func(id nodeset.ID) bool { return p.members[id] == nil || p.members[id].Leaving }
+	leaves := func(id nodeset.ID) bool { return p.members[id] == nil || p.members[id].isLeaving() }
 	staying := slices.DeleteFunc(p.livingNodes(), leaves)
 	return len(staying) > 0 && p.majority.inForce() && !p.LacksMajority() && !p.majority.voters.IsMajority(staying)
 }

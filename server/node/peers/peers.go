@@ -118,6 +118,8 @@ type Peers struct {
 	senders   atomic.Pointer[replication.NodeMap[*Sender]] // the members
 	lostAfter atomic.Int64                                 // see SetLostAfter
 
+	refusesCopies atomic.Bool // see NoteStatusSent
+
 	mu         sync.Mutex
 	members    map[nodeset.ID]*member
 	ordered    []*member // by number, so that simulations are repeatable; Set replaces it

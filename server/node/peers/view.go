@@ -113,11 +113,26 @@ func (p *Peers) needsLeavers() bool {
 		staying++
 	}
 	for _, m := range p.ordered {
-		if m.link.Up && !m.Failed && !m.suspect && !m.Leaving {
+		if m.link.Up && !m.Failed && !m.suspect && !m.isLeaving() {
 			staying++
 		}
 	}
 	return 2*staying <= len(p.majority.voters.New)
+}
+
+// isLeaving reports whether a peer leaves the cluster. Its status says so before gossip does, and before it refuses a copy.
+func (m *member) isLeaving() bool {
+	return m.Leaving || m.status != nil && m.status.Fitness == wire.Leaving
+}
+
+// TakesCopies reports whether this node stays, or leaves but is still needed for a majority.
+func (p *Peers) TakesCopies() bool { return !p.Self.Ending() && !p.refusesCopies.Load() }
+
+// NoteStatusSent is called when the status of this node for a view is on the links.
+//
+// Invariant: a peer learns that this node leaves before it gets the refusal of a copy, so its producers do not count on that copy.
+func (p *Peers) NoteStatusSent(v *model.View) {
+	p.refusesCopies.Store(v.IsLeaving() && !v.NeedsLeavers)
 }
 
 // addLink adds a peer to the sets that depend on its link.
@@ -134,7 +149,7 @@ func (d *Draft) addLink(now unit.Millis, m *member) {
 	answers := pongs && d.peers.Links.HasCapacity(m.id)
 	lives := !m.Failed && !m.suspect
 	needed := v.NeedsLeavers && !m.ending
-	leaves := m.Leaving && !needed
+	leaves := m.isLeaving() && !needed
 	reachable := lives && !leaves
 	if link.Up {
 		m.heardID = cmp.Or(m.heardID, link.Boot)

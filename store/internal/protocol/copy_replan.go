@@ -23,13 +23,14 @@ func (s *Shard) quorum() int {
 }
 
 // reachableSync returns what is left of a default SYNC with the nodes that respond. A congested link is no reason to promise less, and
-// neither are the links that a stopping node closes.
+// neither are the links that a stopping node closes. A peer that refuses copies because it stops counts like one that has stopped.
 func (s *Shard) reachableSync(sync uint16) uint16 {
 	v := s.Table.View()
 	if v.IsStopping() || v.Minority {
 		return sync
 	}
-	able := v.DefaultSync(1+v.Responsive().And(v.Reachable).Len(), v.Full.Or(v.Short.And(s.refusers)))
+	responding := v.Responsive().And(v.Reachable).Minus(v.Stopping.And(s.refusers))
+	able := v.DefaultSync(1+responding.Len(), v.Full.Or(v.Short.And(s.refusers)))
 	return min(sync, uint16(max(able, s.quorum())))
 }
 
