@@ -129,17 +129,16 @@ func TestNodeJoinsAndDiesWhileAVoterIsDown(t *testing.T) {
 
 func TestNewNodeAwaitsItsVoteForALimitedTime(t *testing.T) {
 	t.Parallel()
-	for _, replaces := range []bool{true, false} {
+	for _, linked := range []bool{true, false} {
 		c, n := votingCluster(t, 3, 1)
-		isolate(n[2])
-		setRoster(n)
-		c.Run(3 * time.Second)
-		require.True(t, n[3].Peers.AwaitsVote())
-		if replaces {
-			setRoster(n, n[2])
+		if !linked {
+			c.Broken[[2]*nodetest.Node{n[3], n[2]}] = c.Now
 		}
+		setRoster(n)
+		c.Run(time.Second)
+		require.True(t, n[3].Peers.AwaitsVote())
 		c.Run(7 * time.Second)
-		require.Equal(t, !replaces, n[3].Peers.AwaitsVote())
+		require.Equal(t, !linked, n[3].Peers.AwaitsVote())
 		c.Run(votersSettle)
 		require.False(t, n[3].Peers.AwaitsVote())
 	}
@@ -258,24 +257,53 @@ func TestSearchEndsWhenAllMembersAreForgotten(t *testing.T) {
 	require.True(t, n[0].Peers.Standalone())
 }
 
-// A dead voter and a living node without a vote must not cancel each other out.
+func TestNewNodeTakesTheVoteOfAnAbsentOne(t *testing.T) {
+	t.Parallel()
+	c, n := votingCluster(t, 3, 1)
+	isolate(n[2])
+	setRoster(n)
+	requireVoters(t, 3, n[0], n[1], n[3])
+	require.True(t, n[0].Peers.VotersAre([]string{n[0].Self.ID(), n[1].Self.ID(), n[3].Self.ID()}))
+	isolate(n[0])
+	requireVoters(t, 3, n[1], n[3])
+	clear(c.Broken)
+	requireVoters(t, 4, n...)
+}
+
+func TestVotersThatNeverKnewADeadNodeAgreeThatItIsGone(t *testing.T) {
+	t.Parallel()
+	c, n := votingCluster(t, 3, 2)
+	for i, dead := range n[1:3] {
+		isolate(dead)
+		setRoster(slices.Concat(n[:1], n[2+i:4+i]))
+		n[0].SetPeers(peersOf(n[1 : 4+i]))
+		requireVoters(t, 3, n[0], n[3+i])
+	}
+	c.Run(time.Minute)
+	require.Equal(t, 2, n[0].Peers.View().Gone.Len())
+}
+
+func peersOf(nodes []*nodetest.Node) (list []peers.Peer) {
+	for _, m := range nodes {
+		list = append(list, peers.Peer{ID: m.Self.ID()})
+	}
+	return list
+}
+
+// A node gets no vote while it has no link to one of the voters.
 func TestNodeWithoutAVoteIsNoticed(t *testing.T) {
 	t.Parallel()
 	c, n := votingCluster(t, 3, 1)
-	living := []string{n[0].Self.ID(), n[1].Self.ID(), n[3].Self.ID()}
-	n[2].Stopped = true
-	isolate(n[2])
+	c.Broken[[2]*nodetest.Node{n[2], n[3]}] = c.Now
 	setRoster(n)
 	c.Run(time.Minute)
-	require.Equal(t, len(living), n[0].Peers.Voters())
-	require.False(t, n[0].Peers.VotersAre(living))
-	require.Equal(t, "no-vote", n[3].Peers.Impairment().Name)
-	require.Empty(t, n[0].Peers.Impairment().Name)
+	require.Equal(t, 3, n[0].Peers.Voters())
+	require.Contains(t, []string{"no-vote", "unlinked"}, n[3].Peers.Impairment().Name)
+	require.Zero(t, n[0].Peers.Impairment())
 
-	setRoster(n, n[2])
-	c.Run(votersSettle)
-	require.True(t, n[0].Peers.VotersAre(living))
-	require.Empty(t, n[3].Peers.Impairment().Name)
+	clear(c.Broken)
+	requireVoters(t, 4, n...)
+	require.Zero(t, n[3].Peers.Impairment())
 }
 
 func TestMissingLinkIsNoticed(t *testing.T) {

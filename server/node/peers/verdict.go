@@ -183,7 +183,7 @@ func (p *Peers) reportsOn(about *member, members []*member) []verdict.Report {
 		if !p.isWitness(m) {
 			continue
 		}
-		if contact, ok := m.contactWith(about.number, &about.id); ok {
+		if contact, ok := p.reportOf(m, about); ok {
 			reports = append(reports, verdict.Report{Witness: m.id, Contact: contact})
 			if contact <= wire.ContactHeard && !p.majority.inForce() {
 				break // it is alive, whatever the others say
@@ -192,6 +192,17 @@ func (p *Peers) reportsOn(about *member, members []*member) []verdict.Report {
 	}
 	p.reports = reports
 	return reports
+}
+
+// reportOf returns a witness's contact with a peer. A node that has joined after the peer's end may not know it. It does not back that
+// peer either, so it counts for the takeover. ok is false if it has not reported on its members yet.
+func (p *Peers) reportOf(witness, about *member) (contact wire.Contact, ok bool) {
+	if contact, ok = witness.contactWith(about.number, &about.id); ok {
+		return contact, true
+	}
+	self := p.Index.ID(nodeset.Self)
+	_, ok = witness.contactWith(nodeset.Self, &self)
+	return wire.ContactLost, ok
 }
 
 // isWitness reports whether the last report of a peer counts. Without the majority rule, a report can only delay a takeover.
