@@ -90,7 +90,16 @@ func (p *Peers) countVotes(now unit.Millis, members []*member) (minority bool) {
 	mj := &p.majority
 	self := p.Index.ID(nodeset.Self)
 	for _, m := range members {
-		m.renewVote(now, &self, mj.named.Exist())
+		m.renewVote(now, &self)
+	}
+	isUndisputed := !mj.named.Exist() || p.isUndisputed(now, members, &self) // nobody relies on the rule before there are named voters
+	for _, m := range members {
+		if isUndisputed {
+			m.backsFrom = min(m.backsFrom, now)
+		}
+		if m.backs(now) {
+			m.backsUntil = m.link.Pong - unit.Millis(m.link.RTT.Milliseconds()) + BackingLasts
+		}
 	}
 	p.reviewOwnVote(now)
 	mj.voting.Store(int32(len(mj.voters.New)))
@@ -114,10 +123,9 @@ func (p *Peers) countVotes(now unit.Millis, members []*member) (minority bool) {
 	return minority
 }
 
-// renewVote notes until when a peer backs this node. A peer that may have called this node absent does so only when that report
+// renewVote notes from when a peer backs this node. A peer that may have called this node absent does so only when that report
 // no longer counts anywhere. The peer may have counted a longer silence than this node, and its pong may overtake its report.
-// Before there are named voters, nobody relies on that.
-func (m *member) renewVote(now unit.Millis, self *nodeset.ID, votersAreNamed bool) {
+func (m *member) renewVote(now unit.Millis, self *nodeset.ID) {
 	denies := m.status == nil || m.contact >= wire.ContactAbsent || now-m.link.Pong+SilenceMargin > verdict.AbsentAfter
 	if !denies {
 		contact, _ := m.contactWith(nodeset.Self, self)
@@ -126,14 +134,28 @@ func (m *member) renewVote(now unit.Millis, self *nodeset.ID, votersAreNamed boo
 	switch {
 	case denies:
 		m.vote = vote{}
-	case m.backsFrom == 0 && votersAreNamed:
-		m.backsFrom = now + verdict.QuietAfter
 	case m.backsFrom == 0:
-		m.backsFrom = now
+		m.backsFrom = now + verdict.QuietAfter
 	}
-	if m.backs(now) {
-		m.backsUntil = m.link.Pong - unit.Millis(m.link.RTT.Milliseconds()) + BackingLasts
+}
+
+// isUndisputed reports whether new votes can count at once, as after a restart. An outdated report matters only to a node that calls this
+// one absent itself. There is none if all peers but one back this node, or if all have said since its recent start that they reach it.
+func (p *Peers) isUndisputed(now unit.Millis, members []*member, self *nodeset.ID) bool {
+	doubtful := 0
+	allReach := now < p.readiness.expectsFrom+verdict.AbsentAfter-SilenceMargin
+	for _, m := range members {
+		if m.backs(now) && now < m.backsUntil {
+			continue
+		}
+		doubtful++
+		if m.backsFrom == 0 {
+			allReach = false
+		} else if contact, known := m.contactWith(nodeset.Self, self); !known || contact != wire.ContactLinked {
+			allReach = false
+		}
 	}
+	return allReach || doubtful == 1 && len(members) > 1
 }
 
 // backedUntil returns when the votes that this node has are no majority any more. The result is above 0.
