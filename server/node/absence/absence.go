@@ -7,6 +7,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/disqo/disqo/cluster/verdict"
 	"github.com/disqo/disqo/server/node/clock"
 	"github.com/disqo/disqo/server/node/peers"
 	"github.com/disqo/disqo/server/node/round"
@@ -32,6 +33,14 @@ import (
 
 // transitionWait is how long commands wait for a peer to become excused or to answer, in milliseconds since that became likely.
 const transitionWait = 2000
+
+// LongestTransition returns that time for a peer whose process has ended. Under the majority rule, it is gone only after a silence.
+func (a *Absence) LongestTransition() unit.Millis {
+	if v := a.peers.View(); v.ByMajority && !v.Minority {
+		return verdict.AbsentAfter + transitionWait
+	}
+	return transitionWait
+}
 
 // Node is what the package needs from the rest of the node.
 type Node interface {
@@ -105,7 +114,7 @@ func (a *Absence) Transitions() uint64 { return a.transitions.Load() }
 // Await returns the excuses after a transition. It must not be called in a TxLock.
 func (a *Absence) Await() *Excuses {
 	if a.IsInTransition() {
-		a.waits.DeadlineIn(transitionWait * time.Millisecond).Poll(func() bool { return !a.IsInTransition() })
+		a.waits.DeadlineIn(time.Duration(a.LongestTransition()) * time.Millisecond).Poll(func() bool { return !a.IsInTransition() })
 	}
 	return a.Excuses()
 }
@@ -226,7 +235,7 @@ func (a *Absence) review() {
 			working = working.With(number)
 			a.sendErasures(number, &p.debts)
 		case ended.Has(number): // it will be gone in a moment
-			p.waitUntil = now + transitionWait
+			p.waitUntil = now + a.LongestTransition()
 		}
 		p.takenOver = p.isDown && (p.takenOver || hasFoundAll)
 	}
@@ -254,7 +263,7 @@ func (a *Absence) review() {
 			p.waitUntil = now + transitionWait
 			inTransition = true
 		default:
-			inTransition = inTransition || now < p.waitUntil
+			inTransition = inTransition || now < p.waitUntil && !v.Minority
 		}
 	}
 	if len(reports) == 0 || v.Minority {

@@ -244,11 +244,12 @@ func (query *Query) takeAnswers(now unit.Millis) bool {
 	}
 	busy := slices.ContainsFunc(p.answers, func(a nodeAnswer) bool { return a.Busy })
 	counts := query.queues == nil
-	unsettled := all.Moving || hasAddedJobs(all) && query.awaitsNode()
+	waited := now - query.since
+	unsettled := all.Moving && waited < movingWait || hasAddedJobs(all) && query.awaitsNode() && waited < query.Absence.LongestTransition()
 	switch {
 	case !query.leads && all.List, !query.leads && !query.hasHeardEnough(p):
 		return false
-	case busy, counts && unsettled && now-query.since < movingWait:
+	case busy, counts && unsettled:
 		query.askAt = now + queryPause
 		return true
 	case counts:
