@@ -96,7 +96,7 @@ func TestImportUndoesAPurgeThroughEachNode(t *testing.T) {
 
 func TestImportNeedsMostNodesUnlessForced(t *testing.T) {
 	t.Parallel()
-	nodes := servertest.Cluster(t, 3)
+	nodes := servertest.Cluster(t, 3, "--cluster-require-majority", "no")
 	c := nodes[0].Dial(t)
 	nodes[2].Stop(t)
 	servertest.Until(t, "the job is there, and the reply names the node", time.Minute, func() bool {

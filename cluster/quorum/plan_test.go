@@ -24,6 +24,19 @@ func TestPlan(t *testing.T) {
 	}
 }
 
+func TestJoiningNodesTakeTheVotesOfAbsentOnes(t *testing.T) {
+	t.Parallel()
+	for name, c := range map[string]struct{ staying, absent, joining, want int }{
+		"nobody joins":           {staying: 0b11, absent: 0b100, want: 0b111},
+		"one replaces another":   {staying: 0b11, absent: 0b100, joining: 0b1000, want: 0b1011},
+		"two join for one":       {staying: 0b11, absent: 0b100, joining: 0b11000, want: 0b11011},
+		"one joins for one of 4": {staying: 0b111, absent: 0b1000, joining: 0b10000, want: 0b10111},
+	} {
+		plan := Plan{Staying: nodes(c.staying), Absent: nodes(c.absent), Joining: nodes(c.joining), Living: nodes(c.staying | c.joining)}
+		require.ElementsMatch(t, nodes(c.want), plan.Voters(), name)
+	}
+}
+
 func TestNoPlanCostsTheLivingTheirMajority(t *testing.T) {
 	t.Parallel()
 	for voters := range everyone + 1 {

@@ -69,3 +69,39 @@ func TestText(t *testing.T) {
 		require.Error(t, err, text)
 	}
 }
+
+func TestFoundersAreThreeAndMostMembers(t *testing.T) {
+	t.Parallel()
+	for _, c := range []struct {
+		founders, members int
+		ok                bool
+	}{{0b11, 2, false}, {0b11, 3, false}, {0b111, 3, true}, {0b111, 5, true}, {0b111, 6, false}} {
+		lifted := Voters{Version: 7}
+		next, ok := lifted.Found(nodes(c.founders), c.members, 1)
+		require.Equal(t, c.ok, ok, "%b of %d", c.founders, c.members)
+		require.True(t, next.Replaces(lifted))
+	}
+}
+
+func TestRuleIsLiftedOnlyAfterAMajorityHasAgreed(t *testing.T) {
+	t.Parallel()
+	const term = 1
+	two := nodes(0b11)
+	voters, _ := Voters{}.Found(nodes(0b111), 3, term)
+	for range 2 {
+		_, ok := voters.Lift(nodes(0b111), term)
+		require.False(t, ok, voters)
+		voters, ok = voters.Step(two, two, term)
+		require.True(t, ok)
+	}
+	_, ok := voters.Lift(nodes(0b1), term)
+	require.False(t, ok)
+	lifted, ok := voters.Lift(two, term)
+	require.True(t, ok)
+	require.False(t, lifted.Exist())
+	require.True(t, lifted.Replaces(voters))
+
+	saved, err := Parse(lifted.String())
+	require.NoError(t, err)
+	require.Equal(t, lifted, saved)
+}

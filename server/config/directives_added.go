@@ -118,7 +118,7 @@ var addedDirectives = []directive{
 	{"default-replicate", readable | settable, number(func(c *Config) *int { return &c.DefaultReplicate }, 3, 1, 65535, "nodes"),
 		"number of copies of a job added without REPLICATE, at most one on each node"},
 	{"default-sync", readable | settable, number(func(c *Config) *int { return &c.DefaultSync }, 2, 1, 65535, "nodes"),
-		"copies that must exist before an ADDJOB without REPLICATE and SYNC is answered; at most default-replicate"},
+		"copies that must exist before an ADDJOB without REPLICATE and SYNC is answered; at least a majority under the majority rule, and at most default-replicate"},
 	{"default-backoff", readable | settable, backoff(func(c *Config) *Backoff { return &c.DefaultBackoff }),
 		"back-off after a failure, for a job from ADDJOB that has no BACKOFF of its own or from QSET; not for Celery, Rails and Laravel"},
 	{"default-onexpire", readable | settable, enum(func(c *Config) *string { return &c.DefaultOnExpire }, "dead", "drop", "dead"),

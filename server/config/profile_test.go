@@ -13,6 +13,7 @@ func TestDefaultsAreThoseOfProduction(t *testing.T) {
 	require.Equal(t, c, mustLoad(t, "profile production").Get())
 	require.True(t, c.AppendOnly)
 	require.Equal(t, "auto", c.AppendFsync)
+	require.Equal(t, "auto", c.ClusterRequireMajority)
 	require.Equal(t, "cluster", c.CommandScope)
 	require.Equal(t, Backoff{1, 300}, c.DefaultBackoff)
 	require.Equal(t, "dead", c.DefaultOnExpire)
@@ -22,6 +23,7 @@ func TestProfileChangesOnlyDefaults(t *testing.T) {
 	t.Parallel()
 	want := Default()
 	want.Profile = "disque"
+	want.ClusterRequireMajority = "no"
 	want.CommandScope = "node"
 	want.DefaultBackoff = Backoff{}
 	want.DefaultOnExpire = "drop"

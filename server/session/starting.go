@@ -57,7 +57,8 @@ func (q *requests) waitForVote(r *request) bool {
 // decideRoute goes on with the first request, whose route is route.Undecided. It returns false if the request must wait.
 func (q *requests) decideRoute(r *request) bool {
 	s := q.s
-	switch sick, writes := s.Sickness(), r.cmd.Flags&catalog.Write != 0; {
+	writes := r.cmd.Flags&catalog.Write != 0
+	switch sick := s.Sickness(); {
 	case sick != nil && writes:
 		q.failFirst(s.sickError(sick))
 		return true

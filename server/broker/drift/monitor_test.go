@@ -81,8 +81,8 @@ func TestWhatDiffers(t *testing.T) {
 
 		{"cluster-require-majority yes;cluster-node-timeout 1", "", "cluster-node-timeout cluster-require-majority"},
 		{"databases 2;default-replicate 1;replace-lost-after 0", "", "databases default-replicate default-sync replace-lost-after"},
-		{"profile disque", "", "command-scope default-backoff default-onexpire"},
-		{"profile disque", "command-scope node;default-backoff no;default-onexpire drop", ""},
+		{"profile disque", "", "cluster-require-majority command-scope default-backoff default-onexpire"},
+		{"profile disque", "cluster-require-majority no;command-scope node;default-backoff no;default-onexpire drop", ""},
 		{"max-job-size 1mb;max-queue-name 9", "", "max-job-size max-queue-name"},
 		{"requirepass x", "", "requirepass"},
 		{"requirepass x", "requirepass y", "requirepass"},

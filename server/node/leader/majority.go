@@ -52,7 +52,7 @@ func (l *Leader) foundVoters(now unit.Millis, d *peers.Draft) {
 	if d.Rule != quorum.FromThree || !l.serving || d.View.IsLeaving() || slices.ContainsFunc(l.members, lacksRule) {
 		return
 	}
-	stays := func(m *member) bool { return d.View.Members().Has(m.Number) && !m.leaves && !m.Leaving }
+	stays := func(m *member) bool { return d.View.Members().Has(m.Number) && !m.leaves }
 	founders := idsOf(l.members, func(m *member) bool { return stays(m) && m.lives(now) && m.isLinkedWithFollowers(l.members) })
 	if next, ok := d.Voters.Found(append(founders, l.term.leader), 1+len(idsOf(l.members, stays)), l.term.since); ok {
 		d.SetVoters(next)

@@ -81,7 +81,7 @@ func (p *Peers) findRuleGap(members []*member) Impairment {
 	staying := 1
 	var exempt, missing []nodeset.ID
 	for _, m := range members {
-		if m.Replaced || m.Leaving {
+		if m.Replaced || m.status != nil && m.status.Fitness == wire.Leaving {
 			continue
 		}
 		staying++

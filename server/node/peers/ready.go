@@ -71,7 +71,8 @@ const (
 func (p *Peers) Impairment() Impairment {
 	now := p.clock.Now()
 	r := &p.readiness
-	switch unlinked, voteDue := unit.Millis(r.unlinkedSince.Load()), unit.Millis(r.voteDueBy.Load()); {
+	unlinked := unit.Millis(r.unlinkedSince.Load())
+	switch voteDue := unit.Millis(r.voteDueBy.Load()); {
 	case p.AwaitsMajority():
 		return Impairment{"voting", "it waits until a majority of the nodes backs it, and so do its commands"}
 	case unlinked != 0 && now-unlinked >= unlinkedWait:

@@ -161,6 +161,11 @@ func (p *Peers) learnVoters(now unit.Millis, members []*member) {
 			p.setVoters(voters)
 		}
 	}
+	if mj.rule == quorum.FromThree && len(members) == 0 { // a node without peers takes no steps as a leader
+		if lifted, ok := mj.named.Lift(p.withSelf(nil), mj.named.Term); ok {
+			p.setVoters(lifted)
+		}
+	}
 	voters := mj.named
 	if !voters.Exist() && (mj.rule == quorum.Always || p.seeksCluster(members)) {
 		voters = quorum.Of(p.withSelf(idsOf(founders(members))))

@@ -24,7 +24,9 @@ type lasting struct {
 }
 
 var lastingSettings = []lasting{
-	{on: "--cluster-require-majority yes", check: "INFO cluster", want: "cluster_voters:0"},
+	{on: "--cluster-require-majority yes", off: "--cluster-require-majority no", check: "INFO cluster", want: "cluster_voters:0"},
+	{on: "--cluster-require-majority yes", check: "INFO cluster", want: "cluster_voters:[03]"},
+	{on: "--cluster-require-majority no", check: "INFO cluster", want: `(?s)cluster_known_nodes:1\r.*cluster_voters:0|cluster_voters:3`},
 	{on: "--queue capped MAXJOBS 1", use: "ADDJOB capped a 0", check: "ADDJOB capped b 0", want: `^\+D-`},
 	{on: "--zone east"},
 	{on: "--join $IP"},
@@ -127,7 +129,9 @@ func (r *restarts) restart(setting string, together bool) {
 func (r *restarts) addJobs() {
 	servertest.Whole(r.t, r.c...)
 	for _, c := range r.c {
-		c.AwaitHealth("ok")
+		r.eventually("the node works", func() bool {
+			return slices.Contains([]string{"ok", "majority-rule-partial"}, c.Info("server", "health"))
+		})
 	}
 	r.leader()
 	for i, c := range r.c {

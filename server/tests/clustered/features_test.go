@@ -80,9 +80,11 @@ func TestScheduleOfCluster(t *testing.T) {
 		survivor := c[2] // has a copy of each job
 		runs := waitForRuns(t, survivor, 0)
 		require.Len(t, runs, int(runs[len(runs)-1]-runs[0]+1), "a run is missing: %v", runs)
-		for _, n := range s.nodes[:2] {
+		for i, n := range s.nodes[:2] {
 			n.Kill(t)
 			waitForRuns(t, survivor, time.Now().Unix())
+			s.restart(i)
+			s.awaitCanStop()
 		}
 
 		schedule := servertest.Decode(t, survivor.Do("SCHEDULES")).([]any)[0].([]any)

@@ -2,8 +2,6 @@ package clustered
 
 import (
 	"fmt"
-	"net"
-	"net/netip"
 	"slices"
 	"strings"
 	"testing"
@@ -254,13 +252,9 @@ func TestTwoLeadersMeet(t *testing.T) {
 // A node that is told to join does not answer as if the lists of its cluster were empty.
 func TestNodeThatSearchesServesNoList(t *testing.T) {
 	servertest.Virtual(t, func(t *testing.T) {
-		silent, err := servertest.Network(t).Host(netip.MustParseAddr("127.0.0.1")).Listen("", 0)
-		require.NoError(t, err)
-		defer silent.Close()
-		port := silent.Addr().(*net.TCPAddr).Port
 		first := servertest.Start(t)
 		first.Dial(t).Do("RPUSH", "q", "a")
-		second := servertest.Start(t, "--join", fmt.Sprintf("127.0.0.1:1@%d", port), "--cluster-node-timeout", "60000")
+		second := servertest.Start(t, "--join", first.IP().String()+":1", "--cluster-node-timeout", "60000")
 		c := second.Dial(t)
 		c.Job("jobs", "need no leader")
 		c.Send("LLEN q\r\n")

@@ -18,7 +18,7 @@ func (s *testCluster) waitVoters(voters int, nodes ...int) {
 	for _, i := range nodes {
 		s.eventually("the voters are settled", func() bool {
 			b := s.nodes[i].Broker
-			return b.Sickness() == nil && s.c[i].InfoNumber("cluster_voters") == voters && strings.Count(b.Identity.Voters(), ",") == 2*(voters-1)
+			return b.Sickness() == nil && !b.Node.Peers.LacksMajority() && s.c[i].InfoNumber("cluster_voters") == voters && strings.Count(b.Identity.Voters(), ",") == 2*(voters-1)
 		})
 	}
 }
@@ -133,8 +133,8 @@ func TestMajorityRuleIsSwitchedOffAndOnAgain(t *testing.T) {
 				nodes[i] = nodes[i].Restart(t, "--cluster-require-majority", rule)
 				s = connect(t, nodes)
 				servertest.Whole(t, s.c...)
-				for _, c := range s.c {
-					c.AwaitHealth("ok")
+				for _, n := range nodes {
+					s.eventually("the node works", func() bool { return !n.Broker.Node.Peers.LacksMajority() })
 				}
 				s.leader()
 				for _, c := range s.c {
@@ -146,7 +146,7 @@ func TestMajorityRuleIsSwitchedOffAndOnAgain(t *testing.T) {
 		for _, n := range nodes {
 			saved, err := os.ReadFile(filepath.Join(n.Dir, "nodes.conf"))
 			require.NoError(t, err)
-			require.NotContains(t, string(saved), "voters")
+			require.NotContains(t, string(saved), "quorum")
 		}
 		for _, i := range []int{1, 2} {
 			old := nodes[i]
