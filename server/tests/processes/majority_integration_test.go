@@ -59,6 +59,7 @@ func TestOneOfTwoStops(t *testing.T) {
 			t.Parallel()
 			s := cluster(t, 2)
 			for down, p := range s.nodes {
+				s.c[1-down].Await("[0 []]", "JSCAN BUSYLOOP QUEUE served LOCAL") // a kill may lose an acknowledgement that is on its way
 				require.NoError(t, p.Cmd.Process.Signal(signal))
 				for p.Alive() { // without a pause, so that some copies are on their way to the node
 					s.c[1-down].Job("meanwhile", "b")
