@@ -75,12 +75,41 @@ func (s *sim) restartAll() {
 	}
 	s.waitForLinks()
 	s.waitUntil(takeoverTime, func() bool { return !slices.ContainsFunc(s.procs, (*proc).awaitsLeader) }) // clients of lists wait as well
+	var late []*job
 	for _, j := range queued {
-		// Nodes that had forgotten each other meet again. So one may hear only now that the job was buried.
-		if s.now < j.expires && !j.deleted && s.violates("hidden", j, !c.isIn(model.Queued, j) && !c.isIn(model.Dead, j)) {
-			s.fail("hidden", j, "%v was in a queue, and is in none after all nodes were restarted: %s", j, s.describeCopies(j))
+		if !c.isIn(model.Queued, j) && s.hasMuteHolder(j) {
+			late = append(late, j)
+		} else {
+			c.checkNotHidden(j)
 		}
 	}
+	if len(late) > 0 {
+		s.advance(s.now + takeoverTime)
+	}
+	for _, j := range late {
+		c.checkNotHidden(j)
+	}
+}
+
+// checkNotHidden checks a job that was in a queue before all nodes were restarted.
+func (c *clients) checkNotHidden(j *job) {
+	s := c.s
+	// Nodes that had forgotten each other meet again. So one may hear only now that the job was buried.
+	if s.now < j.expires && !j.deleted && s.violates("hidden", j, !c.isIn(model.Queued, j) && !c.isIn(model.Dead, j)) {
+		s.fail("hidden", j, "%v was in a queue, and is in none after all nodes were restarted: %s", j, s.describeCopies(j))
+	}
+}
+
+// hasMuteHolder reports whether a copy of a job names a holder that has none, and whose log is incomplete. That node cannot say that it
+// has not delivered the job, so only a takeover queues it.
+func (s *sim) hasMuteHolder(j *job) bool {
+	var names []string
+	for _, p := range s.procs {
+		p.get(j, func(v *model.Job) { names = append(names, p.node.Peers.Names(v.Holders)...) })
+	}
+	return slices.ContainsFunc(s.procs, func(p *proc) bool {
+		return slices.Contains(names, p.node.Self.ID()) && !p.holds(j) && !p.node.Peers.View().Complete
+	})
 }
 
 // isIn reports whether a job is in a state at one of the nodes.
