@@ -95,6 +95,23 @@ var failedSeeds = []failedGroup{
 	{"a full node evicted an at-most-once job whose handover was then refused", onlyPart((*sim).fillAndDrain), []uint64{1799600000000268}},
 }
 
+// failedByDefault has the seeds that have failed since most of them keep the default of cluster-require-majority.
+var failedByDefault = []failedGroup{
+	{"a leaving node counted itself for the default SYNC", onlyPart((*sim).probeResize), []uint64{3, 7, 18}},
+	{"a leaving node refused copies before its peers knew that it leaves", onlyPart((*sim).probeResize), []uint64{1, 16, 37}},
+	{"a leaving node that was stopped at once did so too", onlyPart((*sim).probeResize), []uint64{27, 36, 38, 117, 153}},
+	{"new nodes named first voters on both sides of a partition", onlyPart((*sim).probeResize), []uint64{89}},
+	{"the check after a restart of all nodes expected an answer from an incomplete log", withNodesOfSeed, []uint64{1799700000000006}},
+	{"a late move left an element in no list until the former leader had its vote", withNodesOfSeed, []uint64{1799700000000007}},
+	{"an ADDJOB that had waited too long for a vote ran without a majority", withNodesOfSeed, []uint64{1799700000000011, 1799700000000016}},
+	{"the check of QPURGE expected no wait for a vote", withNodesOfSeed, []uint64{1799700000000014, 1799700000000022, 1799700000000026}},
+}
+
+func TestFailedSeedsByDefault(t *testing.T) {
+	t.Parallel()
+	replayFailed(t, failedByDefault, false)
+}
+
 func TestFailedSeeds(t *testing.T) {
 	t.Parallel()
 	replayFailed(t, failedSeeds, true)
