@@ -156,6 +156,7 @@ func (t *resizer) drainSome(count int) {
 			t.setLeaving(p, true)
 		}
 	}
+	t.advance(t.now + spreadTime) // the operator gets the replies first
 	staying := without(t.members, leavers...)
 	if t.cut != nil || t.draws.IntN(2) == 0 {
 		t.eventually(progressCheck, changeTime, func() string { return t.whyNeeded(leavers, staying) })
