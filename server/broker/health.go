@@ -61,11 +61,19 @@ func (b *Broker) Sickness() *Sickness {
 		return sick
 	case b.Cluster != nil && b.Cluster.Removed():
 		return removed
-	}
-	if details, misses := b.Node.Peers.MissesMajority(); misses {
-		return &Sickness{Name: "no-majority", Reason: peers.NoMajority, Details: details}
+	case b.Node.Peers.MissesMajority():
+		return &Sickness{Name: "no-majority", Reason: peers.NoMajority, Details: b.Node.Peers.MissingNodes()}
 	}
 	return nil
+}
+
+// Health returns the node's sickness, or else its impairment. name is "" if it has neither.
+func (b *Broker) Health() (name, reason string, sick bool) {
+	if sickness := b.Sickness(); sickness != nil {
+		return sickness.Name, sickness.String(), true
+	}
+	impairment := b.Node.Peers.Impairment()
+	return impairment.Name, impairment.Reason, false
 }
 
 // doctor has the state of the health checks. Only one goroutine at a time uses it.
@@ -137,10 +145,10 @@ func (d *doctor) check() {
 // logMajority logs when the node has lost its majority, or has one again.
 func (d *doctor) logMajority() {
 	p := d.b.Node.Peers
-	switch details, misses := p.MissesMajority(); {
-	case misses && !d.minority:
+	switch {
+	case p.MissesMajority() && !d.minority:
 		d.minority = true
-		d.b.Log.Warn("this node has no majority, and refuses commands that add, deliver or change jobs", "reason", details, "voters", p.Voters())
+		d.b.Log.Warn("this node has no majority, and refuses commands that add, deliver or change jobs", "reason", p.MissingNodes(), "voters", p.Voters())
 		d.b.eachClient((*Client).Wake) // waiting commands end
 	case d.minority && !p.LacksMajority():
 		d.minority = false

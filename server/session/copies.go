@@ -168,11 +168,7 @@ const receiptGrace = 1000
 
 // failForMajority answers a command that no majority has confirmed.
 func (a *pendingAdd) failForMajority() {
-	text := "NOREPL This node cannot confirm the command, which may or may not take effect: " + peers.NoMajority
-	if details, misses := a.s.Node.Peers.MissesMajority(); misses {
-		text += ": " + details
-	}
-	a.fail(text)
+	a.fail(a.s.Node.Peers.WithMissingNodes("NOREPL This node cannot confirm the command, which may or may not take effect: " + peers.NoMajority))
 }
 
 // awaitReceipt is Step for jobs that have their copies.
@@ -290,7 +286,7 @@ func (a *pendingAdd) failRefused() {
 // endIfHopeless ends the wait if the node has lost the majority or the timeout has passed. It reports whether it has.
 func (a *pendingAdd) endIfHopeless() bool {
 	s := a.s
-	if _, misses := s.Node.Peers.MissesMajority(); misses && s.forwarded == nil && !a.slot.InExec() {
+	if s.Node.Peers.MissesMajority() && s.forwarded == nil && !a.slot.InExec() {
 		a.Cancel()
 		a.failForMajority()
 		return true

@@ -31,7 +31,7 @@ const (
 	voteMax   = 6000 // a vote takes longer only if the links are too slow for the majority rule
 )
 
-const errNoVote = "LEAVING This node still waits for a majority, so the command was not executed; please connect to a different one"
+const errNoVote = "LEAVING This node still waits for a majority, so the command was not executed"
 
 // awaitsVote reports whether a new command must wait until a majority backs this node.
 func (q *requests) awaitsVote(cmd *Command) bool {
@@ -94,7 +94,7 @@ func (q *requests) giveUpOnVote(r *request) {
 	timedOut := r.timeout != 0 && s.Node.Clock.Now() >= r.began+r.timeout
 	if r.cmd.IsAddJob || !timedOut {
 		s.Consumer.SendAway()
-		q.failFirst(errNoVote)
+		q.failFirst(s.Node.Peers.WithMissingNodes(errNoVote))
 		return
 	}
 	q.endEmpty(r)

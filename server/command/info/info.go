@@ -109,13 +109,9 @@ func infoServer(s *session.Session, p func(string, any)) {
 	p("hz", s.Config.Get().HZ)
 	p("executable", executable)
 	p("config_file", s.Config.File())
-	health := s.Node.Peers.Impairment()
-	if sick := s.Sickness(); sick != nil {
-		health.Name = sick.Name
-		health.Reason = sick.String()
-	}
-	p("health", cmp.Or(health.Name, "ok"))
-	p("health_reason", health.Reason)
+	health, reason, _ := s.Health()
+	p("health", cmp.Or(health, "ok"))
+	p("health_reason", reason)
 }
 
 func infoClients(s *session.Session, p func(string, any)) {

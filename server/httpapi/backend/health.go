@@ -32,11 +32,8 @@ type peerHealth struct {
 
 // healthOf returns what INFO says about the health of this node.
 func healthOf(b *broker.Broker) httpapi.Health {
-	if sick := b.Sickness(); sick != nil {
-		return httpapi.Health{Name: sick.Name, Reason: sick.String(), Sick: true}
-	}
-	impairment := b.Node.Peers.Impairment()
-	return httpapi.Health{Name: impairment.Name, Reason: impairment.Reason}
+	name, reason, sick := b.Health()
+	return httpapi.Health{Name: name, Reason: reason, Sick: sick}
 }
 
 // AnswerHealth tells the dashboard of a peer the name and the reason of this node's health, and whether the node is sick.

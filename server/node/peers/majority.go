@@ -115,7 +115,7 @@ func (p *Peers) countVotes(now unit.Millis, members []*member) (minority bool) {
 	}
 	minority = until != 0 && now >= until
 	if minority {
-		mj.lack.Store(p.findLack(now, members))
+		mj.lack.Store(p.findLack(members))
 	} else {
 		mj.lack.Store(nil)
 	}

@@ -27,26 +27,33 @@ type lack struct {
 	from    unit.Millis // until then, the node may still make its links; ms
 }
 
-// MissesMajority reports whether the node has no majority, and is not about to get one. details say which nodes it misses, and what an
-// operator can do.
-func (p *Peers) MissesMajority() (details string, misses bool) {
-	if l := p.majority.lack.Load(); l != nil && p.clock.Now() >= l.from {
-		return l.details, true
+// MissesMajority reports whether the node has no majority, and is not about to get one.
+func (p *Peers) MissesMajority() bool {
+	l := p.majority.lack.Load()
+	return l != nil && p.clock.Now() >= l.from
+}
+
+// MissingNodes says which nodes this one misses for a majority, and what an operator can do. It returns "" if it reaches enough nodes.
+func (p *Peers) MissingNodes() string {
+	if l := p.majority.lack.Load(); l != nil {
+		return l.details
 	}
-	return "", false
+	return ""
+}
+
+// WithMissingNodes adds MissingNodes to a text.
+func (p *Peers) WithMissingNodes(text string) string {
+	if details := p.MissingNodes(); details != "" {
+		return text + ": " + details
+	}
+	return text
 }
 
 // AwaitsMajority reports whether the node lacks a majority only because a vote is under way. Commands wait for its result.
-func (p *Peers) AwaitsMajority() bool {
-	if !p.LacksMajority() {
-		return false
-	}
-	_, misses := p.MissesMajority()
-	return !misses
-}
+func (p *Peers) AwaitsMajority() bool { return p.LacksMajority() && !p.MissesMajority() }
 
 // findLack is called for a node without a majority. It returns nil if enough peers are about to back the node. The caller holds Peers.mu.
-func (p *Peers) findLack(now unit.Millis, members []*member) *lack {
+func (p *Peers) findLack(members []*member) *lack {
 	l := &lack{from: p.readiness.expectsFrom + verdict.AbsentAfter}
 	if p.seeksCluster(members) {
 		l.details = "it is new, and has not found the nodes that it shall join (" + strings.Join(p.Bus.Seeds, ", ") + "); " +
@@ -56,8 +63,10 @@ func (p *Peers) findLack(now unit.Millis, members []*member) *lack {
 	var willing []nodeset.ID
 	for _, m := range members {
 		l.from = max(l.from, p.awakeSince+verdict.AbsentAfter)
-		isNew := now < m.timeoutFrom+LinkWait && slices.Contains(p.majority.voters.New, m.id)
-		if isNew || m.contact == wire.ContactLinked && m.backsFrom != 0 {
+		if slices.Contains(p.majority.voters.New, m.id) { // it may be new
+			l.from = max(l.from, m.timeoutFrom+LinkWait)
+		}
+		if m.contact == wire.ContactLinked && m.backsFrom != 0 {
 			willing = append(willing, m.id)
 		}
 	}

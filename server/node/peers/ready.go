@@ -74,7 +74,7 @@ func (p *Peers) Impairment() Impairment {
 	unlinked := unit.Millis(r.unlinkedSince.Load())
 	switch voteDue := unit.Millis(r.voteDueBy.Load()); {
 	case p.AwaitsMajority():
-		return Impairment{"voting", "it waits until a majority of the nodes backs it, and so do its commands"}
+		return Impairment{"voting", p.WithMissingNodes("it waits until a majority of the nodes backs it, and so do its commands")}
 	case unlinked != 0 && now-unlinked >= unlinkedWait:
 		return Impairment{"unlinked", "it has no link to a living member; repair the network"}
 	case voteDue != 0 && now >= voteDue && !p.Self.Leaving():

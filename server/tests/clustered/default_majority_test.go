@@ -303,10 +303,39 @@ func TestNodeThatHadTheRuleStartsWithoutIt(t *testing.T) {
 
 		require.NoError(t, os.WriteFile(path, []byte(strings.Replace(string(saved), "vars quorum", "vars voters", 1)), 0o600))
 		s.restart(0)
+		require.Regexp(t, "^-LEAVING This node still waits .*"+s.ids[1], s.c[0].Do("ADDJOB", "q", "body", "100"))
 		s.requireRefusal(0, s.ids[1:]...)
 		s.nodes[0].Stop(t)
 		s.restart(0, "--profile", "disque")
 		s.c[0].Job("q", "body")
+	})
+}
+
+func TestSoleSurvivorNeedsNoMajorityAfterItsRecovery(t *testing.T) {
+	servertest.Virtual(t, func(t *testing.T) {
+		s := cluster(t, 3)
+		s.awaitCanStop()
+		id := s.c[1].Job("q", "body", "REPLICATE", "3")
+		for _, n := range s.nodes {
+			n.Kill(t)
+		}
+		s.restart(2)
+		s.c[2].Await("OK", "CLUSTER RECOVER")
+		require.Equal(t, id, s.c[2].GetOne("q").ID)
+		s.awaitVoters(0, 2)
+	})
+}
+
+func TestSentinelChecksTheQuorum(t *testing.T) {
+	servertest.Virtual(t, func(t *testing.T) {
+		s := cluster(t, 3, "--sentinel-port", "26379")
+		s.awaitCanStop()
+		sentinel := servertest.Dial(t, s.nodes[0].IP().String()+":26379")
+		require.Regexp(t, `^\+OK Quorum`, sentinel.Do("SENTINEL", "CKQUORUM", "mymaster"))
+		s.nodes[2].Kill(t)
+		s.eventually("no further node may fail", func() bool {
+			return strings.HasPrefix(sentinel.Do("SENTINEL", "CKQUORUM", "mymaster"), "-NOQUORUM")
+		})
 	})
 }
 
