@@ -30,7 +30,8 @@ func TestUpgradeWithHalfOfTheMembersDead(t *testing.T) {
 		for _, part := range append(dead, "CLUSTER FORGET") {
 			require.Contains(t, reason, part)
 		}
-		n.awaitLog(t, reason)
+		why, _, _ := strings.Cut(reason, ";") // the log names the nodes that were missing at its time, such as one that restarted
+		n.awaitLog(t, why)
 	}
 
 	stopConsumers := u.run(t, func(l *load) []work { return l.consumers })
