@@ -101,7 +101,7 @@ var failedByDefault = []failedGroup{
 	{"a leaving node refused copies before its peers knew that it leaves", onlyPart((*sim).probeResize), []uint64{1, 16, 37}},
 	{"a leaving node that was stopped at once did so too", onlyPart((*sim).probeResize), []uint64{27, 36, 38, 117, 153}},
 	{"the operator stopped three of five nodes in the millisecond of their LEAVING", onlyPart((*sim).probeResize), []uint64{6}},
-	{"new nodes named first voters on both sides of a partition", onlyPart((*sim).probeResize), []uint64{89}},
+	{"new nodes named voters on both sides of a partition, and leaving nodes passed an ack around", onlyPart((*sim).probeResize), []uint64{89}},
 	{"the check after a restart of all nodes expected an answer from an incomplete log", withNodesOfSeed, []uint64{1799700000000006}},
 	{"a late move left an element in no list until the former leader had its vote", withNodesOfSeed, []uint64{1799700000000007}},
 	{"an ADDJOB that had waited too long for a vote ran without a majority", withNodesOfSeed, []uint64{1799700000000011, 1799700000000016}},

@@ -6,6 +6,8 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/disqo/disqo/cluster/quorum"
 )
 
 // This test runs only the cluster of each seed that grows and shrinks. Run more seeds with -sim.count.
@@ -34,4 +36,24 @@ func TestLeavingNodeOfTwoAcceptsJobs(t *testing.T) {
 	ids := s.procs[0].addJobs("ADDJOB q job 0")
 	require.Len(t, ids, 1)
 	require.True(t, s.procs[1].hasLive(ids[0]))
+}
+
+// Leaving nodes take copies while the majority needs them. They must not pass the acknowledgement of an unknown job around in a circle.
+func TestLeavingNodesPassAnAckOnOnce(t *testing.T) {
+	t.Parallel()
+	s := newSide(Options{Seed: 1}, rand.New(rand.NewPCG(1, 1)), 6)
+	defer s.endCoroutines()
+	s.rule = quorum.FromThree
+	s.startNodes()
+	s.advance(firstRound)
+	for _, p := range s.procs[2:] {
+		s.faults.setLeaving(p, true)
+	}
+	s.advance(s.now + recoveryTime)
+	s.faults.kill(s.procs[0], never)
+	s.advance(s.now + workTime)
+	require.True(t, s.procs[2].node.Peers.View().NeedsLeavers)
+	before := s.net.messages
+	s.procs[2].begin("ACKJOB " + unknownID)
+	require.False(t, s.waitUntil(recoveryTime, func() bool { return s.net.messages > before+1000 }))
 }

@@ -222,10 +222,10 @@ func (s *Shard) onOrphanAck(now unit.Millis, from nodeset.Node, m *wire.OrphanAc
 // Invariant: a node that is about to stop does not deny knowing the job, because it may have handed the job over.
 func (s *Shard) onOrphanAckOfUnknown(now unit.Millis, from nodeset.Node, m *wire.OrphanAck, fx *model.Effects) {
 	a := ack{m.Token, m.Deleted, m.End, m.Cutoff}
-	if s.Table.View().IsLeaving() {
+	if v := s.Table.View(); v.IsLeaving() && !v.NeedsLeavers {
 		// This node may have given the job to a node that did not know it when it was asked. That node has its copy before
-		// this message.
-		s.sendAfterAOF(s.Table.View().Available().Without(from), a.message(&m.ID), fx)
+		// this message. While leaving nodes are needed, they give no job away, and would send each other this message without end.
+		s.sendAfterAOF(v.Available().Without(from), a.message(&m.ID), fx)
 	}
 	if s.Table.View().IsStopping() {
 		return
