@@ -68,8 +68,9 @@ func (m *Mux) Open(wake func()) *Stream {
 func (m *Mux) SetTarget(node nodeset.Node) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
+	old := m.target
 	m.target = node
-	for _, s := range m.streams {
+	for _, s := range m.streamsOf(old) { // in order, because simulations must be repeatable
 		if s.key.accepted || s.key.peer == node || s.muted {
 			continue
 		}
