@@ -397,6 +397,8 @@ func (q *requests) tryHere(r *request, why sending) bool {
 		q.failFirst(s.sickError(sick))
 	case !s.stopped && q.waitForVote(r):
 		return false
+	case (r.cmd.IsAddJob || r.tx != nil) && q.awaitsVote(r.cmd): // it must not add a job here without a majority
+		q.giveUpOnVote(r)
 	case s.Node.Peers.Standalone(), r.route == route.PrefersLeader && q.givesUpOnLeader(over):
 		q.run(r)
 	case over:
