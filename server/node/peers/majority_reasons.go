@@ -107,6 +107,8 @@ func (p *Peers) findRuleGap(members []*member) Impairment {
 	case len(missing) > 0 && pending:
 		return Impairment{pendingRule, "the majority rule takes effect only when at least three nodes run, and more than half of the members; " +
 			"this node misses " + p.describeNodes(missing) + "; start the missing nodes, or send CLUSTER FORGET for each one that is gone for good"}
+	case pending:
+		return Impairment{pendingRule, "the majority rule takes effect only when a leader has links to and from the other nodes; repair the network"}
 	}
 	return Impairment{}
 }

@@ -61,8 +61,9 @@ type Impairment struct {
 	Reason string // for people
 }
 
-// The names of the impairments that mean that the majority rule does not protect the cluster.
+// The names of the impairments that the majority rule causes.
 const (
+	voting      = "voting"
 	partialRule = "majority-rule-partial"
 	pendingRule = "majority-rule-pending"
 )
@@ -74,13 +75,17 @@ func (p *Peers) Impairment() Impairment {
 	unlinked := unit.Millis(r.unlinkedSince.Load())
 	switch voteDue := unit.Millis(r.voteDueBy.Load()); {
 	case p.AwaitsMajority():
-		return Impairment{"voting", p.WithMissingNodes("it waits until a majority of the nodes backs it, and so do its commands")}
+		return Impairment{voting, p.WithMissingNodes("it waits until a majority of the nodes backs it, and so do its commands")}
 	case unlinked != 0 && now-unlinked >= unlinkedWait:
 		return Impairment{"unlinked", "it has no link to a living member; repair the network"}
 	case voteDue != 0 && now >= voteDue && !p.Self.Leaving():
 		return Impairment{"no-vote", "it has no vote under the majority rule; repair missing links, and start or forget the nodes that are down"}
 	}
-	return p.RuleGap()
+	lasting := p.RuleGap()
+	if gap := r.ruleGap.Load(); lasting.Name == "" && gap != nil && gap.Name == pendingRule {
+		return Impairment{voting, "the nodes are about to put the majority rule in force"}
+	}
+	return lasting
 }
 
 // RuleGap returns why the majority rule has not protected the cluster for some time although it should, or else the zero value.

@@ -124,6 +124,15 @@ func TestClusterGrowsAndShrinksWithoutARefusal(t *testing.T) {
 	})
 }
 
+func TestThreeNodesAreHealthyOnlyUnderTheRule(t *testing.T) {
+	servertest.Virtual(t, func(t *testing.T) {
+		for _, c := range cluster(t, 3).c {
+			require.Equal(t, "ok", c.Info("server", "health"))
+			require.Equal(t, 3, c.InfoNumber("cluster_voters"))
+		}
+	})
+}
+
 func TestSecondNodeJoinsUnderTheExplicitRule(t *testing.T) {
 	servertest.Virtual(t, func(t *testing.T) {
 		s := cluster(t, 1, "--cluster-require-majority", "yes")

@@ -2,13 +2,15 @@ package process
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"strconv"
 	"strings"
 )
 
 // CheckReady is the check by which all tests and benchmarks wait for a cluster. It returns nil if a node knows exactly size nodes,
-// itself included, has ended its MEETs, and is connected to all others. A cluster is ready when that holds for each of its nodes.
+// itself included, has ended its MEETs, is connected to all others, and waits for no vote. A cluster is ready when that holds for each of
+// its nodes.
 //
 // ask sends a command to the node, and returns the reply as text. The check works for every release.
 func CheckReady(ask func(command ...string) (string, error), size int) error {
@@ -31,7 +33,13 @@ func CheckReady(ask func(command ...string) (string, error), size int) error {
 	if reached := Field(info, "cluster_reachable_nodes"); reached != strconv.Itoa(size-1) {
 		return fmt.Errorf("reaches %s of the %d other nodes", reached, size-1)
 	}
-	return nil
+	if size < 3 {
+		return nil
+	}
+	if info, err = ask("INFO", "server"); err == nil && Field(info, "health") == "voting" {
+		return errors.New("waits for a vote")
+	}
+	return err
 }
 
 // CheckReadyAt runs CheckReady for all nodes of a cluster.
