@@ -123,7 +123,7 @@ def test_binding_of_a_lost_node(cluster: list[Broker], connect: Connect, scope: 
     send(producer, "feed.a", 1, exchange=TOPIC, declare=[TOPIC])
     cluster[0].kill()
     send(producer, "feed.b", 2, exchange=TOPIC)
-    until(lambda: sum(node.run("QLEN", "feeds", "LOCAL") for node in cluster[1:]) == 2, "the takeover")
+    until(lambda: lengths(cluster[1], "feeds") == [2], "the takeover")
     cluster[2].kill()
     with pytest.raises(disqo.Unreachable, match="too few nodes"):
         send(producer, "other", 3, exchange=TOPIC)
