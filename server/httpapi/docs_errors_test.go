@@ -31,6 +31,7 @@ var errorEntries = map[string]struct{ meaning, advice string }{
 	"NOJOB":      {"The job is unknown, finished or dead.", "Stop renewing its lease."},
 	"NOPERM":     {"The user may not use this command, queue or channel.", "Check ACL LOG and the user's [permissions](../operate/security.md)."},
 	"NOPROTO":    {"HELLO named an unsupported protocol version.", "Use 2 or 3."},
+	"NOQUORUM":   {"SENTINEL CKQUORUM has found that the cluster would lose its majority with another node.", "Start the nodes that are down."},
 	"NOREPL":     {"Too few nodes stored a copy in time. They may be unreachable, or short of memory or disk space.", "Retry. Use UNIQUE to avoid a duplicate, because the job may have been added."},
 	"NOSCHEDULE": {"No schedule has this name.", "List the names with SCHEDULES."},
 	"NOTSAFE":    {"CLUSTER CANSTOP has found that it is not safe to stop a node now.", "Wait, or act on the [reason](cluster.md#the-stop-check)."},

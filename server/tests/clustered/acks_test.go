@@ -96,7 +96,7 @@ func TestOrphanAck(t *testing.T) {
 // A node keeps an acknowledgement until all holders know it. A holder that was disconnected hears of it later.
 func TestAckOutlivesACut(t *testing.T) {
 	servertest.Virtual(t, func(t *testing.T) {
-		s := cluster(t, 3)
+		s := clusterWithoutRule(t, 3)
 		id := s.c[0].Job("q", "b", "REPLICATE", "3", "RETRY", "1")
 		require.Equal(t, id, s.c[0].GetOne("q").ID)
 		s.isolate(2)

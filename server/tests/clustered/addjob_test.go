@@ -98,7 +98,7 @@ func TestDefaultCopies(t *testing.T) {
 // their copies later.
 func TestSyncDoesNotWaitForTheRest(t *testing.T) {
 	servertest.Virtual(t, func(t *testing.T) {
-		s := cluster(t, 4)
+		s := clusterWithoutRule(t, 4)
 		s.isolate(2)
 		s.isolate(3)
 		var ids []string

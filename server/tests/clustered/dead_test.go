@@ -56,7 +56,7 @@ func TestDeadEverywhere(t *testing.T) {
 // A node that was disconnected learns that a job is dead when it is back.
 func TestDeathOutlivesACut(t *testing.T) {
 	servertest.Virtual(t, func(t *testing.T) {
-		s := cluster(t, 3)
+		s := clusterWithoutRule(t, 3)
 		id := s.c[0].Job("q", "b", "REPLICATE", "3", "SYNC", "3", "RETRY", "1")
 		require.Equal(t, id, s.c[0].GetOne("q").ID)
 		s.isolate(2)

@@ -158,8 +158,9 @@ func TestSeveralEmptyNodesLeaveAndStopAtOnce(t *testing.T) {
 			})
 		}
 		wg.Wait()
-		s.awaitVoters(0, stays)
 		s.c[stays].Job("q", "body")
+		s.c[stays].Expect("OK OK", "CLUSTER FORGET "+s.ids[(stays+1)%3], "CLUSTER FORGET "+s.ids[(stays+2)%3])
+		s.awaitVoters(0, stays)
 	})
 }
 
@@ -220,7 +221,7 @@ func TestRuleComesWhileMembersAreLongStopped(t *testing.T) {
 	t.Parallel()
 	for name, c := range map[string]struct{ members, running int }{"half run": {6, 3}, "two run": {4, 2}, "most run": {5, 3}} {
 		servertest.RunVirtual(t, name, func(t *testing.T) {
-			s := cluster(t, c.members, "--cluster-require-majority", "no")
+			s := clusterWithoutRule(t, c.members)
 			for len(s.nodes) > c.running {
 				s.stopNode(len(s.nodes) - 1)
 			}

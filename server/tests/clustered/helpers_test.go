@@ -29,6 +29,12 @@ func cluster(t *testing.T, n int, directives ...string) *testCluster {
 	return connect(t, servertest.Cluster(t, n, directives...))
 }
 
+// clusterWithoutRule is cluster for tests in which a node must work without a majority.
+func clusterWithoutRule(t *testing.T, n int, directives ...string) *testCluster {
+	t.Helper()
+	return cluster(t, n, append(directives, "--cluster-require-majority", "no")...)
+}
+
 // connect connects to the nodes of a cluster.
 func connect(t *testing.T, nodes []*servertest.Server) *testCluster {
 	t.Helper()

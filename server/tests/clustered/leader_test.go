@@ -145,7 +145,7 @@ func TestBlockedPopThroughAFollower(t *testing.T) {
 
 func TestLeaderStops(t *testing.T) {
 	servertest.Virtual(t, func(t *testing.T) {
-		s := cluster(t, 3)
+		s := clusterWithoutRule(t, 3)
 		leader := s.leader()
 		f := s.followers()
 		c := s.c[f[0]]
@@ -228,7 +228,7 @@ func TestLeaderIsKilled(t *testing.T) {
 
 func TestTwoLeadersMeet(t *testing.T) {
 	servertest.Virtual(t, func(t *testing.T) {
-		s := cluster(t, 3, "--cluster-node-timeout", "1000")
+		s := clusterWithoutRule(t, 3, "--cluster-node-timeout", "1000")
 		old := s.leader()
 		others := s.followers()
 		s.c[old].Do("RPUSH", "q", "before")

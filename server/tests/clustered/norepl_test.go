@@ -72,7 +72,7 @@ func TestAddsThatEndEarly(t *testing.T) {
 // options succeeds.
 func TestDeadNodeIsKnown(t *testing.T) {
 	servertest.Virtual(t, func(t *testing.T) {
-		s := cluster(t, 3, "--cluster-node-timeout", "1000")
+		s := clusterWithoutRule(t, 3, "--cluster-node-timeout", "1000")
 		s.nodes[2].Stop(t)
 		s.c = s.c[:2]
 		s.ids = s.ids[:2]
