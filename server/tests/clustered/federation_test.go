@@ -14,7 +14,7 @@ import (
 func TestConsumerWaitsElsewhere(t *testing.T) {
 	servertest.Virtual(t, func(t *testing.T) {
 		s := cluster(t, 3)
-		time.Sleep(settleTime) // a job with one copy waits until the peers have the node's first report
+		time.Sleep(settleTime) // the cluster has just formed
 		const get = "GETJOB"
 		consumer := s.nodes[1].Dial(t)
 		consumer.Send(string(servertest.Command(get, "FROM", "q")))
