@@ -45,8 +45,9 @@ func (r *trial) replaceTwice(state string) {
 	r.arm()
 	first := r.nodes[atFollower].connect()
 	first.send("ADDJOB q first 1000 UNIQUE key REPLACE")
-	second, _ := r.repeat(atOtherFollower, strings.Fields("ADDJOB q second 1000 UNIQUE key REPLACE")...)
-	firstMayFollow := len(first.replies) == 0
+	second, at := r.repeat(atOtherFollower, strings.Fields("ADDJOB q second 1000 UNIQUE key REPLACE")...)
+	mayReplyLate := r.fault == "freeze" && at == r.nodes[r.victim] // the commands overlap, so either may be the later one
+	firstMayFollow := len(first.replies) == 0 || mayReplyLate
 	r.heal()
 	first.hangUp()
 	r.repeat(atLeader, "KICK", "q", "COUNT", "10", "CLUSTER")
