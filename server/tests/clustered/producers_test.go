@@ -65,6 +65,7 @@ func TestShutdownWhileAddsWait(t *testing.T) {
 		require.Less(t, time.Since(start), 4*time.Second, "a second each for the lead, the clients and the handover")
 		c.Closed()
 		s.reconnect(2)
+		s.leader(1, 2)
 		for _, other := range s.c[1:] {
 			other.GetNone("q")
 		}
