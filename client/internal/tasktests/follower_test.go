@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"slices"
 	"strings"
-	"sync"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -83,22 +82,25 @@ func TestQuickTasksBehindSlowOnesAreCounted(t *testing.T) {
 func TestCancelOfAYoungBatch(t *testing.T) {
 	s := newShop(t)
 	b := s.batch(calls(task.MaxBatch))
-	var once sync.Once
+	var cancelled atomic.Bool
 	s.follow(s.appWith(redis.UniversalOptions{Dialer: tap(func(written string) bool {
-		if strings.Contains(written, b.ID+":500\r\n") { // the second step
-			once.Do(func() {
-				cancelled, err := b.Cancel(t.Context())
-				assert.NoError(t, err)
-				assert.True(t, cancelled)
-			})
+		isSecondStep := strings.Contains(written, b.ID+":500\r\n")
+		if isSecondStep && !cancelled.Load() {
+			wasUnfinished, err := b.Cancel(t.Context())
+			assert.NoError(t, err)
+			assert.True(t, wasUnfinished)
+			cancelled.Store(true)
 		}
 		return true
 	})}))
-	s.until("the batch is cancelled", func() bool { return s.state(b) == task.StateGone })
+	s.until("the batch is cancelled", cancelled.Load)
+	require.Equal(t, task.StateGone, s.state(b))
+	s.until("the second step is added", func() bool { return s.do("QLEN", "images").(int64) >= 500 })
 
-	// A later batch needs a pause to end, in which the cancelled one could have gone on.
-	later, err := s.Batch(t.Context(), calls(1, task.Queue("other")), work.Call(item{}, task.Queue("other")), besideBatch)
+	// A later batch pauses between its two counts. Meanwhile, the cancelled one could have gone on.
+	later, err := s.Batch(t.Context(), calls(2, task.Queue("other")), work.Call(item{}, task.Queue("other")), besideBatch)
 	require.NoError(t, err)
+	s.onEach("ACKJOB", s.added(later, 2)[:1])
 	s.onEach("ACKJOB", s.added(later, 1))
 	s.wait(later)
 	require.Equal(t, int64(500), s.do("QLEN", "images"))
