@@ -6,6 +6,8 @@ import (
 	"slices"
 	"sync"
 	"time"
+
+	"github.com/disqo/disqo/cluster/network"
 )
 
 const (
@@ -33,7 +35,7 @@ func (c *Cluster) joinLoop() {
 		if len(missing) > 0 {
 			c.contactMissing(missing, known, func(addr netip.AddrPort, err error) {
 				c.noteContact(addr, err)
-				silent = silent || isSilence(err)
+				silent = silent || network.IsUnreachable(err)
 			})
 		}
 		c.updateJoined(others, known)

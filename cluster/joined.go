@@ -5,10 +5,7 @@ import (
 	"net"
 	"net/netip"
 	"slices"
-	"syscall"
 	"time"
-
-	"github.com/disqo/disqo/aof/errno"
 )
 
 // Knowing a peer does not prove that a node has found its cluster: two nodes with the same wrong secret find each other. A node has
@@ -101,12 +98,6 @@ func (c *Cluster) joinsOnlyItself(jobs int) bool {
 		}
 	}
 	return true
-}
-
-// isSilence reports whether a contact has failed without a word from the other machine. A cluster may then run behind a broken network.
-func isSilence(err error) bool {
-	op, ok := errors.AsType[*net.OpError](err)
-	return ok && op.Op == "dial" && !errno.Is(err, syscall.ECONNREFUSED)
 }
 
 // reportAlone calls OnAlone unless the configured addresses are those of several other nodes. A node may have one of each IP version.

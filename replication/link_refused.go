@@ -5,12 +5,12 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"net"
 	"strings"
 	"syscall"
 
 	"github.com/disqo/disqo/aof/errno"
 	"github.com/disqo/disqo/cluster/admission"
+	"github.com/disqo/disqo/cluster/network"
 	"github.com/disqo/disqo/store/unit"
 )
 
@@ -42,12 +42,6 @@ func (p *peer) isHangUp(err error) bool {
 	return closed && p.lastReply != 0
 }
 
-// isUnreachable reports whether the error of a dial says that the peer's machine has not answered.
-func isUnreachable(err error) bool {
-	op, ok := errors.AsType[*net.OpError](err)
-	return ok && op.Op == "dial" && !errno.Is(err, syscall.ECONNREFUSED, syscall.ECONNRESET)
-}
-
 // recordEnd notes why a link in either direction has ended; see LinkState.ClosedAt. A process that has not read everything resets the link,
 // but that seldom happens to both.
 func (p *peer) recordEnd(err error) {
@@ -63,7 +57,7 @@ func (p *peer) recordDial(err error) {
 		return
 	}
 	p.declined.Store(errors.As(err, new(closeError)) || errors.Is(err, admission.ErrOutdated))
-	if err == nil || p.declined.Load() || isUnreachable(err) {
+	if err == nil || p.declined.Load() || network.IsUnreachable(err) {
 		p.closedAt.Store(0)
 	}
 	stillGone := err != nil && p.refused.Load() // the address of a container vanishes soon after its process

@@ -4,10 +4,13 @@ package network
 
 import (
 	"context"
+	"errors"
 	"net"
 	"net/netip"
 	"strconv"
+	"syscall"
 
+	"github.com/disqo/disqo/aof/errno"
 	"github.com/disqo/disqo/cluster/bind"
 )
 
@@ -33,6 +36,12 @@ type PacketConn interface {
 	ReadFromUDPAddrPort(b []byte) (int, netip.AddrPort, error)
 	WriteToUDPAddrPort(b []byte, to netip.AddrPort) (int, error)
 	Close() error
+}
+
+// IsUnreachable reports whether an error says that the other machine has not answered a dial. A node may then run behind a broken network.
+func IsUnreachable(err error) bool {
+	op, ok := errors.AsType[*net.OpError](err)
+	return ok && op.Op == "dial" && !errno.Is(err, syscall.ECONNREFUSED, syscall.ECONNRESET)
 }
 
 // System is the network of the operating system.
