@@ -54,7 +54,7 @@ func (b *Backend) PeerHealth() map[string]httpapi.Health {
 	h := &b.health
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	if !h.asking {
+	if !h.asking && b.BeginRequest() {
 		h.asking = true
 		go b.askHealth()
 	}
@@ -64,8 +64,9 @@ func (b *Backend) PeerHealth() map[string]httpapi.Health {
 	return h.answers
 }
 
-// askHealth renews the answers. Nodes of 0.7 give none.
+// askHealth renews the answers. Nodes of 0.7 give none. It counts as a request, so a stop waits for it.
 func (b *Backend) askHealth() {
+	defer b.EndRequest()
 	peers := b.Broker.Node.Peers
 	answers := map[string]httpapi.Health{}
 	for id, reply := range session.AskPeers(b.Broker, peers.Names(peers.View().Responsive()), HealthPart) {
