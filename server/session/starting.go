@@ -19,9 +19,12 @@ const errNoRules = "NOREPL Timeout reached while this node waits for the other n
 // mayNeedRules reports whether a command that seems local must wait for the settings of queues.
 func (q *requests) mayNeedRules(cmd *Command) bool {
 	s := q.s
-	runsTransaction := cmd.IsExec && s.tx != nil
-	usesRules := cmd.IsAddJob || cmd.IsGetJob || runsTransaction
-	return usesRules && s.Node.Leader.AwaitsRulesUntil() != 0
+	return usesRules(cmd, s.tx) && s.Node.Leader.AwaitsRulesUntil() != 0
+}
+
+// usesRules reports whether a command depends on the settings of queues. tx is the transaction that EXEC would run.
+func usesRules(cmd *Command, tx *transaction) bool {
+	return cmd.IsAddJob || cmd.IsGetJob || cmd.IsExec && tx != nil
 }
 
 // Times in milliseconds.
@@ -70,7 +73,7 @@ func (q *requests) decideRoute(r *request) bool {
 	}
 	mustRun := s.stopped && !r.cmd.IsGetJob
 	q.until = s.Node.Leader.AwaitsRulesUntil()
-	if q.until != 0 && r.usesRules() && !mustRun {
+	if q.until != 0 && usesRules(r.cmd, r.tx) && !mustRun {
 		return q.giveUpOnRules(r)
 	}
 	if r.cmd.IsExec {
@@ -84,9 +87,6 @@ func (q *requests) decideRoute(r *request) bool {
 	}
 	return true
 }
-
-// usesRules is mayNeedRules for a command that waits already.
-func (r *request) usesRules() bool { return r.cmd.IsAddJob || r.cmd.IsGetJob || r.tx != nil }
 
 // giveUpOnVote ends the first request. A consumer whose timeout has passed gets no error.
 func (q *requests) giveUpOnVote(r *request) {
