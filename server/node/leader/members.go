@@ -142,6 +142,9 @@ func (l *Leader) Followers() nodeset.Set {
 // The caller holds Leader.mu.
 func (l *Leader) doubtAfterStall(now unit.Millis, old *model.View) {
 	stoodStill := l.thawed.Swap(false) || l.peers.MayBeTakenOver(now-unit.Millis(l.checkedAt.Load()))
+	if stoodStill && l.VacantSince() != 0 { // nobody could be elected meanwhile, so commands wait anew
+		l.vacantAt.Store(int64(now))
+	}
 	if stoodStill && !old.Known.Empty() {
 		l.election.Forget(now)
 		for _, m := range l.members {
