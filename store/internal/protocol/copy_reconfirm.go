@@ -145,7 +145,7 @@ func (s *Shard) promise(now unit.Millis, id jobid.ID, producer *model.Spec, coun
 // syncOf returns the number of copies that a producer needs now.
 func (s *Shard) syncOf(spec *model.Spec) uint16 {
 	if spec.DefaultSync {
-		return s.reachableSync(spec.Sync)
+		return s.reachableSync(spec.Sync, 1)
 	}
 	return spec.Sync
 }

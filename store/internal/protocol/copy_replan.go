@@ -24,13 +24,14 @@ func (s *Shard) quorum() int {
 
 // reachableSync returns what is left of a default SYNC with the nodes that respond. A congested link is no reason to promise less, and
 // neither are the links that a stopping node closes. A peer that refuses copies because it stops counts like one that has stopped.
-func (s *Shard) reachableSync(sync uint16) uint16 {
+// own is the number of copies that this node can have.
+func (s *Shard) reachableSync(sync uint16, own int) uint16 {
 	v := s.Table.View()
 	if v.IsStopping() || v.Minority {
 		return sync
 	}
 	responding := v.Responsive().And(v.Reachable).Minus(v.Stopping.And(s.refusers))
-	able := v.DefaultSync(1+responding.Len(), v.Full.Or(v.Short.And(s.refusers)))
+	able := v.DefaultSync(own+responding.Len(), v.Full.Or(v.Short.And(s.refusers)))
 	return min(sync, uint16(max(able, s.quorum())))
 }
 
@@ -40,7 +41,11 @@ func (s *Shard) lowerSync(h jobid.Handle) bool {
 	if !c.Is(table.FlagDefaultSync) || !s.awaited(h) {
 		return false
 	}
-	sync := s.reachableSync(c.Sync())
+	own := 1
+	if c.Is(table.FlagExternal) && s.Table.View().IsLeaving() {
+		own = 0
+	}
+	sync := s.reachableSync(c.Sync(), own)
 	if sync == c.Sync() {
 		return false
 	}
