@@ -180,8 +180,7 @@ func (s *Server) awaitLongWork(end clock.Deadline) {
 // awaitReleaseFromVote keeps a leaving node running until the nodes that stay are a majority. An empty node may be stopped right after
 // CLUSTER LEAVING yes, and so may several.
 func (s *Server) awaitReleaseFromVote() {
-	p := s.Node.Peers
-	s.Node.Waits.DeadlineIn(peers.ChangeTime).Poll(func() bool { return !p.Self.Leaving() || !p.IsNeededToVote() })
+	s.Node.Waits.DeadlineIn(peers.ChangeTime).Poll(func() bool { return !s.Node.Departure.MustStayToVote() })
 }
 
 // resign leaves the lists to another node, if this one leads.

@@ -10,6 +10,7 @@ import (
 // A node that leaves the cluster gives its jobs to other nodes. The upkeep does this in small steps.
 
 const (
+	newsTime     = 500  // milliseconds in which nodes that begin to leave together hear of each other
 	drainDelay   = 3000 // milliseconds in which consumers can go to another node before the jobs follow
 	drainBatch   = 64   // jobs that are visited before the shard's lock is released for a moment
 	drainPerTurn = 4096 // jobs that one upkeep visits
@@ -23,6 +24,15 @@ func (d *Departure) SetLeaving(on bool) {
 		d.since.Store(int64(d.clock.Now()))
 	}
 	d.node.UpdateView()
+}
+
+// MustStayToVote reports whether this node leaves, but may still be needed for a majority of the others.
+func (d *Departure) MustStayToVote() bool {
+	since := unit.Millis(d.since.Load())
+	if since == 0 || d.peers.Voters() == 0 {
+		return false
+	}
+	return d.clock.Now()-since < newsTime || d.peers.IsNeededToVote()
 }
 
 // DrainStep gives some jobs to other nodes if this one leaves.

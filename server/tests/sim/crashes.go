@@ -80,7 +80,7 @@ func (n *faultInjector) stop(p *proc, down unit.Millis, again func()) {
 	until := n.s.now + unit.Millis(peers.ChangeTime.Milliseconds())
 	var look func()
 	look = func() {
-		if n.s.now < until && p.leaving && p.node.Peers.IsNeededToVote() {
+		if n.s.now < until && p.node.Departure.MustStayToVote() {
 			p.in(stopPollTime, look)
 			return
 		}
