@@ -65,7 +65,7 @@ func (v Voters) Has(id nodeset.ID) bool {
 
 // IsMajority reports whether some different nodes are a majority.
 func (v Voters) IsMajority(nodes []nodeset.ID) bool {
-	return isMajorityOf(v.Old, nodes) && isMajorityOf(v.New, nodes)
+	return isMajorityOf(v.New, nodes) && (!v.AreChanging() || isMajorityOf(v.Old, nodes))
 }
 
 func isMajorityOf(voters, nodes []nodeset.ID) bool {

@@ -47,6 +47,9 @@ type Lead struct {
 	Deferred QueueSet // the exceptions to Serves: queues that a later stage gathers
 }
 
+// LacksRule reports whether the sender runs without the majority rule. It is false for nil, which stands for an unknown status.
+func (m *Lead) LacksRule() bool { return m != nil && m.Voters == "" }
+
 const (
 	leadSearching = 1 << iota
 	leadDiskFull

@@ -6,7 +6,6 @@ import (
 	"strings"
 
 	"github.com/disqo/disqo/server/internal/fault"
-	"github.com/disqo/disqo/server/node/peers"
 	"github.com/disqo/disqo/server/resp"
 	"github.com/disqo/disqo/server/session"
 	"github.com/disqo/disqo/store/model"
@@ -130,7 +129,6 @@ func unsettledState(s *session.Session, expected string) string {
 	members := memberIDs(s)
 	v := p.View()
 	unlinked := v.Members().Minus(v.Responsive())
-	isNeeded := func(id string) bool { return !p.KeepsMajorityWithout(peers.ParseID(id)) }
 	switch sick := s.Sickness(); {
 	case s.Loading():
 		return "is loading its append-only file"
@@ -148,7 +146,7 @@ func unsettledState(s *session.Session, expected string) string {
 		return "is waiting for a leader"
 	case !p.VotersAre(members):
 		return "is waiting for a change of the voters"
-	case slices.ContainsFunc(members, isNeeded):
+	case !p.SurvivesAnyStop():
 		return "would lose its majority"
 	}
 	return ""

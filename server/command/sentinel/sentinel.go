@@ -2,14 +2,12 @@ package sentinel
 
 import (
 	"fmt"
-	"slices"
 	"strconv"
 
 	"github.com/disqo/disqo/server/broker"
 	"github.com/disqo/disqo/server/command/reply"
 	"github.com/disqo/disqo/server/internal/arg"
 	"github.com/disqo/disqo/server/internal/fault"
-	"github.com/disqo/disqo/server/node/peers"
 	"github.com/disqo/disqo/server/resp"
 	"github.com/disqo/disqo/server/session"
 )
@@ -100,11 +98,10 @@ func aboutMaster(s *session.Session, sub, name string) {
 // checkQuorum replies whether another node could become the master if any one fails.
 func checkQuorum(s *session.Session) {
 	p := s.Node.Peers
-	isNeeded := func(id string) bool { return !p.KeepsMajorityWithout(peers.ParseID(id)) }
 	switch {
 	case p.Voters() == 0:
 		s.Reply.Status("OK A failover needs no quorum")
-	case slices.ContainsFunc(append(p.IDs(), s.Node.Self.ID()), isNeeded):
+	case !p.SurvivesAnyStop():
 		s.Errorf("NOQUORUM Too few of the %d voters are running to authorize a failover", p.Voters())
 	default:
 		s.Reply.Status("OK Quorum and failover authorization can be reached")

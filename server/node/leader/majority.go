@@ -48,7 +48,7 @@ func (m *member) backsFollowers(now unit.Millis, members []*member) bool {
 // foundVoters puts the rule in force as soon as enough nodes work with this leader, and no running node lacks the rule. Members that are
 // down get no vote, or the next restart could cost the majority.
 func (l *Leader) foundVoters(now unit.Millis, d *peers.Draft) {
-	lacksRule := func(m *member) bool { return m.status != nil && m.status.Voters == "" }
+	lacksRule := func(m *member) bool { return m.status.LacksRule() }
 	if d.Rule != quorum.FromThree || !l.serving || d.View.IsLeaving() || slices.ContainsFunc(l.members, lacksRule) {
 		return
 	}

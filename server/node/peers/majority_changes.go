@@ -25,12 +25,21 @@ func (p *Peers) KeepsMajorityWithout(id nodeset.ID) bool {
 	return !p.majority.inForce() || p.majority.voters.IsMajority(without(p.livingNodes(), id))
 }
 
+// SurvivesAnyStop reports whether KeepsMajorityWithout holds for this node and for each peer.
+func (p *Peers) SurvivesAnyStop() bool {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	living := p.livingNodes()
+	isNeeded := func(id nodeset.ID) bool { return !p.majority.voters.IsMajority(without(living, id)) }
+	return !p.majority.inForce() || !slices.ContainsFunc(living, isNeeded)
+}
+
 // VotersAre reports whether these nodes have the voters that they should have, and no change is under way. They are the members.
 func (p *Peers) VotersAre(ids []string) bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	mj := &p.majority
-	isExempt := func(m *member) bool { return m.status != nil && m.status.Voters == "" }
+	isExempt := func(m *member) bool { return m.status.LacksRule() }
 	switch {
 	case mj.rule == quorum.Never, slices.ContainsFunc(p.ordered, isExempt): // such a peer may lead, or be needed for a step
 		return true

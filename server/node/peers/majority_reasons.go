@@ -56,6 +56,11 @@ func (p *Peers) AwaitsMajority() bool { return p.LacksMajority() && !p.MissesMaj
 func (p *Peers) findLack(members []*member) *lack {
 	l := &lack{from: p.readiness.expectsFrom + verdict.AbsentAfter}
 	if p.seeksCluster(members) {
+		if unheard := unheardMembers(members); len(unheard) > 0 {
+			l.details = "it is new, and has not yet heard from " + p.describeNodes(unheard) + "; start the missing nodes or repair the network, " +
+				"or send CLUSTER FORGET for each one that is gone for good"
+			return l
+		}
 		l.details = "it is new, and has not found the nodes that it shall join (" + strings.Join(p.Bus.Seeds, ", ") + "); " +
 			"start them or repair the network, or start this node without the directive join to make it a cluster of its own"
 		return l
@@ -96,7 +101,7 @@ func (p *Peers) findRuleGap(members []*member) Impairment {
 		staying++
 		if m.status == nil || m.contact != wire.ContactLinked {
 			missing = append(missing, m.id)
-		} else if m.status.Voters == "" {
+		} else if m.status.LacksRule() {
 			exempt = append(exempt, m.id)
 		}
 	}

@@ -11,6 +11,7 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
+	"unique"
 
 	"github.com/disqo/disqo/cluster/admission"
 	"github.com/disqo/disqo/cluster/quorum"
@@ -177,6 +178,7 @@ type member struct {
 
 	link   replication.LinkState // when the view was made
 	status *wire.Lead            // its last LEAD at that time; nil: not known
+	voters unique.Handle[string] // status.Voters, which is too long to compare for each view
 	standing
 	vote
 }

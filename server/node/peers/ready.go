@@ -27,13 +27,18 @@ type readiness struct {
 
 	// Only for Impairment.
 	unlinkedSince atomic.Int64
-	ruleGapSince  atomic.Int64
-	ruleGap       atomic.Pointer[Impairment]
+	ruleGap       atomic.Pointer[ruleGap]
 
 	// Under Peers.mu.
-	expectsPeers bool        // it was started with peers or join, and has heard from none
+	expectsPeers bool        // it was started with peers or join, and has not found its cluster yet
 	expectsFrom  unit.Millis // since when it looks for them
 	mayBeFirst   bool        // see NoteAlone
+}
+
+// ruleGap says why the majority rule does not protect the cluster.
+type ruleGap struct {
+	Impairment
+	since unit.Millis
 }
 
 // Unready returns why the node cannot serve clients for lack of other nodes, or "" if it can.
@@ -91,21 +96,22 @@ func (p *Peers) Impairment() Impairment {
 // RuleGap returns why the majority rule has not protected the cluster for some time although it should, or else the zero value.
 func (p *Peers) RuleGap() Impairment {
 	gap := p.readiness.ruleGap.Load()
-	if since := unit.Millis(p.readiness.ruleGapSince.Load()); gap == nil || since == 0 || p.clock.Now()-since < ruleGapWait {
+	if gap == nil || p.clock.Now()-gap.since < ruleGapWait {
 		return Impairment{}
 	}
-	return *gap
+	return gap.Impairment
 }
 
 // noteRuleGap is called with each new view, under Peers.mu.
 func (r *readiness) noteRuleGap(now unit.Millis, gap Impairment) {
-	if gap.Name == "" {
-		r.ruleGapSince.Store(0)
+	switch old := r.ruleGap.Load(); {
+	case gap.Name == "":
 		r.ruleGap.Store(nil)
-		return
+	case old == nil:
+		r.ruleGap.Store(&ruleGap{gap, now})
+	case old.Impairment != gap:
+		r.ruleGap.Store(&ruleGap{gap, old.since})
 	}
-	r.ruleGap.Store(new(gap))
-	r.ruleGapSince.CompareAndSwap(0, int64(now))
 }
 
 // reviewOwnVote is called with each new view, under Peers.mu.

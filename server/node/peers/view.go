@@ -5,6 +5,7 @@ import (
 	"encoding/hex"
 	"slices"
 	"time"
+	"unique"
 
 	"github.com/disqo/disqo/cluster/quorum"
 	"github.com/disqo/disqo/cluster/verdict"
@@ -79,8 +80,7 @@ func (p *Peers) Observe(now unit.Millis, statusOf func(nodeset.ID) *wire.Lead) *
 	mj := &p.majority
 	for _, m := range members {
 		if status := statusOf(m.id); status != m.status {
-			m.status = status
-			clear(m.reported)
+			m.setStatus(status)
 		}
 	}
 	p.learnVoters(now, members)
@@ -101,6 +101,15 @@ func (p *Peers) Observe(now unit.Millis, statusOf func(nodeset.ID) *wire.Lead) *
 	p.readiness.noteRuleGap(now, p.findRuleGap(members))
 	d.Members = describe(d.Members, members)
 	return d
+}
+
+// setStatus takes the last LEAD of a peer, or nil.
+func (m *member) setStatus(status *wire.Lead) {
+	m.status = status
+	clear(m.reported)
+	if status != nil {
+		m.voters = unique.Make(status.Voters)
+	}
 }
 
 // needsLeavers returns View.NeedsLeavers. The caller holds Peers.mu.

@@ -2,16 +2,21 @@ package peers
 
 import (
 	"slices"
+	"unique"
 
 	"github.com/disqo/disqo/cluster/quorum"
 	"github.com/disqo/disqo/cluster/verdict"
 	"github.com/disqo/disqo/server/node/clock"
 	"github.com/disqo/disqo/store/nodeset"
 	"github.com/disqo/disqo/store/unit"
+	"github.com/disqo/disqo/store/wire"
 )
 
 // This file decides whose majority the node needs, if any. Only a leader names voters (package leader), and the other nodes adopt them
 // from the status of any peer.
+
+// noVoters is the text of a node that has the rule, and has never had voters.
+var noVoters = quorum.Voters{}.String()
 
 // SetRule changes when the node needs a majority. If that switches the rule on or off, the node forgets the voters that it had.
 func (p *Peers) SetRule(rule quorum.Rule) {
@@ -48,7 +53,7 @@ func (p *Peers) loadVoters() {
 	if mj.rule == quorum.Never {
 		named = quorum.Voters{}
 	}
-	p.Bus.IsNew = p.Bus.IsNew || p.Bus.Voters == quorum.Voters{}.String() // see saveVoters
+	p.Bus.IsNew = p.Bus.IsNew || p.Bus.Voters == noVoters // see saveVoters
 	if p.Bus.Joins && (mj.rule == quorum.Always || named.Exist() || p.seeksCluster(nil)) {
 		mj.until.Store(1)
 	}
@@ -144,22 +149,21 @@ func (p *Peers) learnVoters(now unit.Millis, members []*member) {
 	}
 	until := unit.Millis(mj.until.Load())
 	backed := mj.named.Exist() && now < until && until != clock.Never
-	seen := []string{mj.text} // most peers have the same
+	seen := []unique.Handle[string]{unique.Make(mj.text)} // most peers have the same
 	if now < mj.discardedUntil {
-		seen = append(seen, mj.discarded)
+		seen = append(seen, unique.Make(mj.discarded))
 	}
 	for _, m := range members {
-		if m.status == nil {
+		if m.status == nil || backed && !m.backs(now) || slices.Contains(seen, m.voters) {
 			continue
 		}
-		p.readiness.expectsPeers = false
-		if backed && !m.backs(now) || slices.Contains(seen, m.status.Voters) {
-			continue
-		}
-		seen = append(seen, m.status.Voters)
+		seen = append(seen, m.voters)
 		if voters, err := quorum.Parse(m.status.Voters); err == nil && voters.Replaces(mj.named) {
 			p.setVoters(voters)
 		}
+	}
+	if p.readiness.expectsPeers && hasFoundCluster(members) {
+		p.readiness.expectsPeers = false
 	}
 	if mj.rule == quorum.FromThree && len(members) == 0 { // a node without peers takes no steps as a leader
 		if lifted, ok := mj.named.Lift(p.withSelf(nil), mj.named.Term); ok {
@@ -175,7 +179,23 @@ func (p *Peers) learnVoters(now unit.Millis, members []*member) {
 	p.saveVoters()
 }
 
-// seeksCluster reports whether the node must hear from a peer before it works. It may have lost its disk, and be cut off from a cluster
+// hasFoundCluster reports whether a node that has started knows if its cluster has voters. A peer that does not work and has never had
+// any may be just as new, so it says nothing about the members that are out of reach.
+func hasFoundCluster(members []*member) bool {
+	heard := func(m *member) bool { return m.status != nil }
+	knows := func(m *member) bool {
+		return heard(m) && (m.status.Fitness != wire.Sick || m.status.Voters != noVoters)
+	}
+	return slices.ContainsFunc(members, knows) || slices.ContainsFunc(members, heard) && len(unheardMembers(members)) == 0
+}
+
+// unheardMembers returns the peers that may be running, but have sent no status.
+func unheardMembers(members []*member) []nodeset.ID {
+	isSettled := func(m *member) bool { return m.status != nil || m.Replaced || m.link.Refused }
+	return idsOf(slices.DeleteFunc(slices.Clone(members), isSettled))
+}
+
+// seeksCluster reports whether the node must hear from its peers before it works. It may have lost its disk, and be cut off from a cluster
 // that has voters.
 func (p *Peers) seeksCluster(members []*member) bool {
 	r := &p.readiness
