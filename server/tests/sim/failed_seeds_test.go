@@ -100,12 +100,16 @@ var failedByDefault = []failedGroup{
 	{"a leaving node counted itself for the default SYNC", onlyPart((*sim).probeResize), []uint64{3, 7, 18}},
 	{"a leaving node refused copies before its peers knew that it leaves", onlyPart((*sim).probeResize), []uint64{1, 16, 37}},
 	{"a leaving node that was stopped at once did so too", onlyPart((*sim).probeResize), []uint64{27, 36, 38, 117, 153}},
-	{"the operator stopped three of five nodes in the millisecond of their LEAVING", onlyPart((*sim).probeResize), []uint64{6}},
+	{"three of five nodes stopped before they had heard that the others leave too", onlyPart((*sim).probeResize), []uint64{6}},
 	{"new nodes named voters on both sides of a partition, and leaving nodes passed an ack around", onlyPart((*sim).probeResize), []uint64{89}},
 	{"the check after a restart of all nodes expected an answer from an incomplete log", withNodesOfSeed, []uint64{1799700000000006}},
 	{"a late move left an element in no list until the former leader had its vote", withNodesOfSeed, []uint64{1799700000000007}},
 	{"an ADDJOB that had waited too long for a vote ran without a majority", withNodesOfSeed, []uint64{1799700000000011, 1799700000000016}},
 	{"the check of QPURGE expected no wait for a vote", withNodesOfSeed, []uint64{1799700000000014, 1799700000000022, 1799700000000026}},
+	{"the wait for a leader counted the time in which the node was frozen", onlyPart((*sim).probeResize), []uint64{1799700000000165}},
+	{"new nodes named voters before they had heard from the node that they had joined", onlyPart((*sim).probeResize), []uint64{1799700000000219}},
+	{"a leaving node counted itself when the voters became fewer", onlyPart((*sim).probeResize), []uint64{1799700000000446, 1799700000000455}},
+	{"the check expected voters while restarted nodes searched for a dead member", onlyPart((*sim).probeResize), []uint64{1799700000000186}},
 }
 
 func TestFailedSeedsByDefault(t *testing.T) {

@@ -30,6 +30,8 @@ type resizer struct {
 	cut      *cut        // the partition that the present change meets, or nil
 	calmFrom unit.Millis // no partition concerns the commands that are sent from then on
 	jobsOnly bool        // lists need not be served
+
+	searchEnd unit.Millis // after a restart of all nodes, they wait until then for a missing member before they elect a leader
 }
 
 func (s *sim) probeResize() {
@@ -82,6 +84,7 @@ func (t *resizer) change(do func()) {
 // nodes that nobody has forgotten. One keeps its vote if its successor joins before its death is noticed.
 func (t *resizer) checkVoters(within unit.Millis, dead ...*proc) {
 	t.awaitHealing()
+	within += max(0, t.searchEnd-t.now)
 	var want []int
 	if len(t.members) >= nodesMin {
 		want = t.numbersOf(idsOfProcs(t.members))
@@ -156,7 +159,6 @@ func (t *resizer) drainSome(count int) {
 			t.setLeaving(p, true)
 		}
 	}
-	t.advance(t.now + spreadTime) // the operator gets the replies first
 	staying := without(t.members, leavers...)
 	if t.cut != nil || t.draws.IntN(2) == 0 {
 		t.eventually(progressCheck, changeTime, func() string { return t.whyNeeded(leavers, staying) })
@@ -247,5 +249,6 @@ func (t *resizer) restartTogether() {
 			t.jobsOnly = false
 		}
 	}
+	t.searchEnd = t.now + nodeTimeout
 	t.produceAt(t.drawMember())
 }

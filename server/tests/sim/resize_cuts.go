@@ -60,8 +60,7 @@ func (t *resizer) awaitHealing() {
 	}
 }
 
-// secede cuts a minority off for good. The operator then tries all that could make it a cluster of its own. Two new nodes are not cut off
-// from all old ones together, because they could not tell that from the first start of a cluster.
+// secede cuts a minority off for good. The operator then tries all that could make it a cluster of its own.
 func (t *resizer) secede() {
 	t.data.paused = true
 	small := []*proc{t.drawMember()}
@@ -96,6 +95,20 @@ func (t *resizer) secede() {
 	t.checkRefused(append(slices.Clip(c.sides[0]), stranger))
 	t.restartAtOnce(stranger)
 	t.checkRefused([]*proc{stranger})
+	t.cutOffNewcomers(large[0])
+}
+
+// cutOffNewcomers starts some nodes that hear of the members through one of them, and then reach only each other.
+func (t *resizer) cutOffNewcomers(contact *proc) {
+	var newcomers []*proc
+	for range 2 + t.draws.IntN(2) {
+		p := t.startAt(nil)
+		p.hearRoster(contact)
+		newcomers = append(newcomers, p)
+	}
+	t.net.separate(newcomers, without(t.procs, newcomers...))
+	t.advance(t.now + workTime)
+	t.checkRefused(newcomers)
 }
 
 func (t *resizer) restartAtOnce(p *proc) {

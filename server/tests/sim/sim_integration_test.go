@@ -10,16 +10,39 @@ import (
 	"strings"
 
 	"flag"
+	"math/rand/v2"
+	"slices"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/disqo/disqo/cluster/quorum"
 )
 
-// The store keeps sets of more than 64 nodes in another form. The majority rule is off, because it makes this test too slow.
+// The store keeps sets of more than 64 nodes in another form. TestManyVoters has the majority rule, which would double the time here.
 func TestManyNodes(t *testing.T) {
 	t.Parallel()
 	r := Run(Options{Seed: 3, Nodes: 66, Time: 20 * time.Second, ExplicitRule: true})
 	require.Nil(t, r.Failure)
 	require.NotZero(t, r.Delivered)
+}
+
+// Of 66 voters, 34 confirm jobs, and the other 32 do not.
+func TestManyVoters(t *testing.T) {
+	t.Parallel()
+	s := newSide(Options{Seed: 1}, rand.New(rand.NewPCG(1, 1)), 66)
+	defer s.endCoroutines()
+	s.rule = quorum.FromThree
+	s.startNodes()
+	s.advance(firstRound + followTime)
+	small := s.procs[:32]
+	large := s.procs[32:]
+	s.net.separate(small, large)
+	s.advance(s.now + workTime)
+	for _, p := range s.procs {
+		require.Equal(t, 66, p.node.Peers.Voters())
+		require.Equal(t, slices.Contains(large, p), p.works(), "node %d", p.num)
+	}
+	require.Len(t, large[0].addJobs("ADDJOB q job 0"), 1)
 }
 
 // The same seed gives the same simulation, down to the last message. Another seed gives another one.

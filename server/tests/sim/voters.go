@@ -26,7 +26,10 @@ type votersFile struct {
 }
 
 // voterStep says when a leader has named some voters, and when one named the first voters from which they descend.
-type voterStep struct{ at, foundedAt unit.Millis }
+type voterStep struct {
+	at, foundedAt unit.Millis
+	founder       *proc
+}
 
 // saveVoters implements peers.Bus.SaveVoters.
 func (p *proc) saveVoters(text string) {
@@ -59,7 +62,8 @@ func isLift(v quorum.Voters) bool { return v.Version > 0 && !v.Exist() }
 // noteStep is called when a node is the first to have some voters.
 func (p *proc) noteStep(next quorum.Voters) voterStep {
 	s := p.s
-	step := voterStep{at: s.now, foundedAt: p.voters.step.foundedAt}
+	step := p.voters.step
+	step.at = s.now
 	switch {
 	case isLift(next):
 		s.liftedAt = s.now
@@ -67,6 +71,7 @@ func (p *proc) noteStep(next quorum.Voters) voterStep {
 	case next.Exist() && !p.voters.named.Exist():
 		s.foundedAt = s.now
 		step.foundedAt = s.now
+		step.founder = p
 	}
 	return step
 }
@@ -105,7 +110,7 @@ func (p *proc) missesFounding() bool { return !p.needsMajority() && p.voters.lif
 // areRivals reports whether two groups of nodes without the rule have each named first voters, as they can in a partition.
 func (s *sim) areRivals(a, b *proc) bool {
 	first := min(a.voters.step.foundedAt, b.voters.step.foundedAt)
-	return s.rule == quorum.FromThree && first > s.liftedAt && a.voters.step.foundedAt != b.voters.step.foundedAt
+	return s.rule == quorum.FromThree && first > s.liftedAt && a.voters.step.founder != b.voters.step.founder
 }
 
 // numbersOf returns the numbers of those nodes that still exist, in ascending order.
