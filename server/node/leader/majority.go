@@ -108,8 +108,8 @@ func (l *Leader) planVoters(now unit.Millis, d *peers.Draft) quorum.Plan {
 
 // stepVoters takes the next step of a plan, if one is due. informed are the nodes that have the present voters.
 //
-// Invariant: a running node loses its vote only when a majority of the remaining voters has answered since that was planned. A node that
-// has just failed still seems to live.
+// Invariant: the voters change only when a majority of the next ones has answered since that was planned. A node that has just failed or
+// been cut off still seems to live.
 func (l *Leader) stepVoters(d *peers.Draft, plan quorum.Plan, informed []nodeset.ID) {
 	wanted := plan.Voters()
 	endsRule := d.Rule == quorum.FromThree && len(wanted) < quorum.Fewest
@@ -117,8 +117,7 @@ func (l *Leader) stepVoters(d *peers.Draft, plan quorum.Plan, informed []nodeset
 		wanted = d.Voters.New // a replacement must not interrupt the rule
 		endsRule = false
 	}
-	losesVote := func(id nodeset.ID) bool { return !slices.Contains(wanted, id) }
-	if !slices.ContainsFunc(plan.Leaving, losesVote) {
+	if slices.Equal(wanted, d.Voters.New) {
 		l.proposed = nil
 	} else if next, ok := d.Voters.Repeat(informed, l.term.since); ok && !slices.Equal(wanted, l.proposed) {
 		l.proposed = wanted

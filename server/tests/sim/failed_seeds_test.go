@@ -110,6 +110,8 @@ var failedByDefault = []failedGroup{
 	{"new nodes named voters before they had heard from the node that they had joined", onlyPart((*sim).probeResize), []uint64{1799700000000219}},
 	{"a leaving node counted itself when the voters became fewer", onlyPart((*sim).probeResize), []uint64{1799700000000446, 1799700000000455}},
 	{"the check expected voters while restarted nodes searched for a dead member", onlyPart((*sim).probeResize), []uint64{1799700000000186}},
+	{"the check of WAITJOB forgot that an at-most-once job expires after a lost delivery", withNodesOfSeed, []uint64{1799700000000308}},
+	{"a new node got its vote after it was cut off, so the leader's side lost the majority", withNodesOfSeed, []uint64{1799700000000317}},
 }
 
 func TestFailedSeedsByDefault(t *testing.T) {

@@ -54,7 +54,8 @@ func (c *clients) endWait(w *jobWaiter, reply string) {
 	case "dead":
 		wrong = j.buries == 0 && j.maxTries == 0 && !s.mayDieOfExpiry(j, s.now) && !slices.ContainsFunc(j.requests, (*request).acksFailure)
 	case "gone":
-		dropped := s.dropsExpired() && s.now+s.clockSkew()+longestFault > j.expires
+		spent := j.atMostOnce && len(j.deliveries) > 0 // its consumer may have missed the reply
+		dropped := (s.dropsExpired() || spent) && s.now+s.clockSkew()+longestFault > j.expires
 		over := j.deleted || j.ackSent || j.movedAt > 0 || j.atMostOnce && j.delivered > 0 || dropped
 		wrong = !over && c.lives(j)
 		why = cmp.Or(s.faultAtHolder(j, erasing, j.added), w.fault(erasing), w.lostHolder())
