@@ -14,12 +14,17 @@ import (
 )
 
 // disqo has its defaults, and its clients are those of the Go package.
-type disqo struct{}
+type disqo struct {
+	withoutRule bool // it has cluster-require-majority no
+}
 
 func (disqo) program() string { return *server }
 
-func (disqo) args(c *cluster, n node) []string {
+func (d disqo) args(c *cluster, n node) []string {
 	args := process.Flags(host, n.port, dataDir, "--procs", "1", "--maxmemory", "1gb", "--join", c.addrs()[0])
+	if d.withoutRule {
+		args = append(args, "--cluster-require-majority", "no")
+	}
 	return append(args, strings.Fields(*directives)...)
 }
 

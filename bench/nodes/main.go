@@ -24,7 +24,7 @@ import (
 var (
 	server     = flag.String("server", "../../bin/disqo", "path of the broker, linked statically")
 	natsServer = flag.String("nats", "../../bin/nats-server", "path of nats-server, linked statically")
-	directives = flag.String("directives", "", "further arguments of the broker, such as '--cluster-require-majority no'")
+	directives = flag.String("directives", "", "further arguments of the broker, such as '--appendonly no'")
 	sizeList   = flag.String("nodes", "3,5,9", "sizes of the clusters, separated by commas; ratios are to the first one")
 	cpu        = flag.Float64("cpu", 0.1, "cores for each node; leave at least one core of the machine to the clients")
 	callers    = flag.Int("callers", 32, "goroutines that add jobs in each service, and handlers of its worker")
@@ -73,7 +73,7 @@ func run(ctx context.Context) error {
 	}
 	r := report{sizes: sizes, setups: chosen, samples: map[cell][]sample{}}
 	for range *runs {
-		for _, sys := range []system{disqo{}, jetStream{}} {
+		for _, sys := range []system{disqo{}, disqo{withoutRule: true}, jetStream{}} {
 			for _, size := range sizes {
 				if err := measureCluster(ctx, sys, size, &r); err != nil {
 					return err

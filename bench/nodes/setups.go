@@ -39,6 +39,8 @@ var setups = []setup{
 	{name: "18 queues with keys, spread", system: disqo{}, queues: services, place: sameList, spread: true, keys: true},
 	{name: "18 queues with limits, spread", system: disqo{}, queues: services, place: sameList, spread: true, limited: true},
 	{name: "one producer, a slow worker at each node", system: disqo{}, queues: 1, place: inTurn, slow: true},
+	{name: "18 queues, spread, without the majority rule", system: disqo{withoutRule: true}, queues: services, place: sameList, spread: true},
+	{name: "18 queues, services placed by hand, without the majority rule", system: disqo{withoutRule: true}, queues: services, place: inTurn},
 	{name: "NATS, 18 streams", system: jetStream{}, queues: services, place: inTurn},
 	{name: "NATS, one stream", system: jetStream{}, queues: 1, place: inTurn},
 }
