@@ -17,7 +17,7 @@ import (
 // connector decides when the client connects to one address. It implements "Connecting" in docs/reference/client-contract.md.
 //
 // An attempt belongs to no call, so a short deadline does not end it. Its connection goes to the pool, and a waiting call takes whichever
-// connection is free first. Outside a pause, an attempt is running as long as any call waits.
+// connection is free first. Outside a pause, an attempt is running or about to as long as any call waits.
 type connector struct {
 	open    context.Context // ends when the client is closed
 	spawn   func(func())    // starts a goroutine of the client
@@ -51,6 +51,7 @@ const (
 	attemptsMax         = 4 // at once, while the address is proven
 	firstConnectPause   = 50 * time.Millisecond
 	longestConnectPause = time.Second
+	headStart           = time.Millisecond // of a woken call; an attempt would take the free connection for its PING
 )
 
 // await returns nil when a connection of the pool may be free.
@@ -130,9 +131,19 @@ func (c *connector) startAttempts() {
 	}
 }
 
-// run makes an attempt, and tells the waiters how it went.
+// run makes an attempt, and starts further ones if calls still wait.
 func (c *connector) run(p *pool) {
 	connected, err := c.attempt(p)
+	c.report(p, connected, err)
+	if err == nil && pause(c.open, headStart) {
+		c.mu.Lock()
+		defer c.mu.Unlock()
+		c.startAttempts()
+	}
+}
+
+// report tells the waiters how an attempt went.
+func (c *connector) report(p *pool, connected bool, err error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	i := slices.Index(c.running, p)
@@ -147,7 +158,6 @@ func (c *connector) run(p *pool) {
 		c.failure = paused{}
 	}
 	c.wakeOne(p)
-	c.startAttempts()
 }
 
 // fail begins a pause, and gives the error to all waiters. Attempts that fail together count once. The caller holds mu.

@@ -55,6 +55,9 @@ func (c *manualConnector) call(ctx context.Context, p *pool, calls int) {
 
 func (c *manualConnector) endAttempt(err error) {
 	c.results <- err
+	if err == nil {
+		time.Sleep(headStart)
+	}
 	synctest.Wait()
 }
 

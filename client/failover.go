@@ -1,6 +1,7 @@
 package client
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"time"
@@ -134,14 +135,32 @@ func (n *node) send(ctx context.Context, run request) error {
 }
 
 // greet returns an error unless the node replies within the limit. A frozen node still accepts connections.
+//
+// At a slow node, many greetings may wait for few connections. So an answer to another call counts too. The wait has a limit of its own,
+// or each new connection would go to the call with the least time left, whose timeout would close it.
 func (n *node) greet(ctx context.Context, limit time.Duration) error {
-	ctx, cancel := context.WithTimeout(ctx, limit)
+	waiting, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
-	err := n.send(ctx, func(ctx context.Context, n *node) error { return n.redis.do(ctx, "HELLO").Err() })
-	if classify(err) == answered {
-		return nil
+	var reply error
+	answers := n.answers.Load()
+	hello := func() error {
+		if n.answers.Load() != answers {
+			reply = nil
+			return nil
+		}
+		ctx, cancel := context.WithTimeout(ctx, limit)
+		defer cancel()
+		reply = n.redis.client.Do(ctx, "HELLO").Err()
+		if classify(reply) == answered {
+			n.answers.Add(1)
+		}
+		return reply
 	}
-	return notExecuted{err}
+	unconnected := n.send(waiting, func(ctx context.Context, n *node) error { return n.redis.use(ctx, hello) })
+	if err := cmp.Or(unconnected, reply); classify(err) != answered {
+		return notExecuted{err}
+	}
+	return nil
 }
 
 // reconnects reports whether the address gets a second chance after this error: a load balancer may have more nodes behind it.

@@ -44,6 +44,7 @@ type node struct {
 	id        string        // of the node that must answer at a discovered address; "" at a configured one
 	addrRank  uint64        // with Spread, among the configured addresses
 	round     atomic.Uint64 // connections of earlier rounds are not used again; see startOver
+	answers   atomic.Uint64 // to greetings and requests; see greet
 	sharing   sharing
 	connector connector
 
@@ -272,6 +273,7 @@ func (l *nodes) reached(n *node) {
 
 // answered records that a node works, and reports whether it is time to ask it for the others.
 func (l *nodes) answered(n *node) (listDue bool) {
+	n.answers.Add(1)
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	n.state = healthy
