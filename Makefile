@@ -74,7 +74,7 @@ performance: build ## measure the rates in docs/performance.md, and write them t
 ratios: build ## measure the ratios to Redis in docs/performance.md, and write them there; OLDER=0.7:disqo=path/to/disqo
 	bash .ci/performance --ratios "$(OLDER)"
 
-more-nodes: build ## print what 3, 5 and 9 nodes do with the same CPU for each, beside NATS JetStream (25 minutes, Linux, Docker)
+more-nodes: build ## print what 3, 5 and 9 nodes do with the same CPU for each, beside NATS JetStream (30 minutes, Linux, Docker)
 	CGO_ENABLED=0 GOBIN=$(CURDIR)/bin go install github.com/nats-io/nats-server/v2@v2.15.4
 	go run -C bench/nodes . $(OPTIONS)
 
