@@ -1,8 +1,10 @@
 package client
 
 import (
+	"bufio"
 	"context"
 	"net"
+	"strconv"
 	"strings"
 	"sync"
 	"testing"
@@ -12,19 +14,19 @@ import (
 	"github.com/redis/go-redis/v9"
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
-	"github.com/tidwall/redcon"
 )
 
 // answerSlowly replies to each command after a delay, until the connection ends.
 func answerSlowly(conn net.Conn, delay time.Duration) {
-	for commands := redcon.NewReader(conn); ; {
-		command, err := commands.ReadCommand()
-		if err != nil {
-			return
+	for lines := bufio.NewScanner(conn); lines.Scan(); {
+		words, _ := strconv.Atoi(strings.TrimPrefix(lines.Text(), "*"))
+		isHello := false
+		for range 2 * words { // a length, and then the word
+			isHello = lines.Scan() && strings.EqualFold(lines.Text(), "HELLO") || isHello
 		}
 		time.Sleep(delay)
 		reply := "+OK\r\n"
-		if strings.EqualFold(string(command.Args[0]), "HELLO") {
+		if isHello {
 			reply = "-ERR unknown command 'HELLO'\r\n"
 		}
 		_, _ = conn.Write([]byte(reply))
