@@ -87,6 +87,7 @@ func TestOrphanAck(t *testing.T) {
 		require.Equal(t, 2, s.copies(id), "the holders do not know it yet")
 		s.reconnect(other)
 		s.waitGone(id)
+		s.awaitCanStop()
 		s.c[0].GetNone("q")
 		require.Equal(t, ":0\r\n", s.c[other].Do("ACKJOB", "D-01234567-aaaaaaaaaaaaaaaaaaaaaaaa-05a1"), "a job that no node knows")
 		s.waitEmpty()

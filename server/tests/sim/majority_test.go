@@ -176,7 +176,15 @@ func TestNewNodeStopsWhenItHearsOfVoters(t *testing.T) {
 	s.net.separate(old[:1], old[1:])
 	s.net.separate(fresh, old[1:])
 	heal := s.net.separate(fresh, old[:1])
+	know := func(strangers []*proc) {
+		for _, p := range fresh {
+			p.strangers = strangers
+			p.node.SetPeers(s.net.peersOf(p))
+		}
+	}
+	know(old)
 	require.True(t, s.waitUntil(second, fresh[0].works))
+	know(nil)
 	heal()
 	require.True(t, s.waitUntil(recoveryTime, fresh[0].needsMajority))
 	require.False(t, fresh[0].works())
