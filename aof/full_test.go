@@ -118,6 +118,33 @@ func TestFull(t *testing.T) {
 	}
 }
 
+// A timer reserves space for a whole batch, and mostly writes nothing. It must not wait while there is too little garbage to reclaim.
+func TestLargeUrgentReservationOnFullDisk(t *testing.T) {
+	t.Parallel()
+	o := options(t)
+	fs := &faulty{FS: aof.OS()}
+	o.FS = fs
+	o.Manual = true
+	o.SegmentSize = 1 << 20
+	l, _, _ := open(t, o)
+	l.Tick() // makes the spares
+	fs.full.Store(true)
+	rec := make([]byte, 1000)
+	n := len(rec) + aof.RecordOverhead
+	var full *aof.FullError
+	untilFull(t, &full, func() error {
+		if err := l.Reserve(n, aof.FollowUp, 0); err != nil {
+			return err
+		}
+		return l.Commit(l.Append(rec, []int{len(rec)}, n))
+	})
+
+	batch := int(l.Sizes().Leeway)
+	require.NoError(t, l.Reserve(batch, aof.Urgent, 0))
+	l.Unreserve(batch)
+	require.NoError(t, l.Close())
+}
+
 // untilFull calls f until the disk is full. f must fail with a *FullError then.
 func untilFull(t *testing.T, full **aof.FullError, f func() error) {
 	t.Helper()

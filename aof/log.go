@@ -75,16 +75,17 @@ type Log struct {
 
 	// Under mu: the segments after the head, and why the disk is full. See spares.go and nospace.go.
 
-	spares       []*segment
-	wantedSize   int64      // size of the first spare that a waiting record needs
-	awaitedSize  int64      // the same for the buffer, which cannot be refused
-	spareBlocked *FullError // why no spare can be made; nil if that is possible
-	starved      bool       // an urgent reservation has waited in vain, and the AOF has gained no space since
-	writeBlocked *FullError // why the head cannot be written or synced; nil if that is possible
-	syncBlocked  *FullError // set if the last sync found no space: its data must be written again
-	sealing      bool       // the head is being sealed, so its successor must not be removed
-	slack        int64      // free bytes that a new spare must leave on the disk, for writes to the head
-	keptByUrgent int64      // capacity that urgent reservations leave when space is short
+	spares        []*segment
+	wantedSize    int64      // size of the first spare that a waiting record needs
+	awaitedSize   int64      // the same for the buffer, which cannot be refused
+	spareBlocked  *FullError // why no spare can be made; nil if that is possible
+	starved       bool       // an urgent reservation has waited in vain, and the AOF has gained no space since
+	awaitsReclaim bool       // an urgent reservation waits for capacity
+	writeBlocked  *FullError // why the head cannot be written or synced; nil if that is possible
+	syncBlocked   *FullError // set if the last sync found no space: its data must be written again
+	sealing       bool       // the head is being sealed, so its successor must not be removed
+	slack         int64      // free bytes that a new spare must leave on the disk, for writes to the head
+	keptByUrgent  int64      // capacity that urgent reservations leave when space is short
 
 	// Only the goroutine with the token uses these.
 

@@ -64,10 +64,8 @@ func (l *Log) Reserve(n int, c Class, timeout time.Duration) error {
 		l.waitForReservation(w, timeout)
 	}
 	defer l.mu.Unlock()
-	if !w.done && c == Urgent && l.spareBlocked != nil && !l.opts.Manual {
-		// Reclaiming did not free space in time, so urgent reservations may use half of what was kept for it.
-		l.keptByUrgent = min(l.keptByUrgent, l.capacity()/2)
-		l.grant()
+	if !w.done && c == Urgent && !l.opts.Manual {
+		l.giveUpReclaim()
 	}
 	if w.done {
 		return w.err
@@ -80,6 +78,29 @@ func (l *Log) Reserve(n int, c Class, timeout time.Duration) error {
 		return full
 	}
 	return ErrBusy
+}
+
+// AwaitsReclaim reports whether an urgent reservation waits for space that only reclaiming can free.
+func (l *Log) AwaitsReclaim() bool {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.awaitsReclaim
+}
+
+// GiveUpReclaim says that reclaiming cannot help a reservation for which AwaitsReclaim was true. Urgent reservations may then use half of
+// the space that was kept for reclaiming.
+func (l *Log) GiveUpReclaim() {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.giveUpReclaim()
+}
+
+// giveUpReclaim is GiveUpReclaim for a caller that holds mu.
+func (l *Log) giveUpReclaim() {
+	if l.awaitsReclaim {
+		l.keptByUrgent = min(l.keptByUrgent, l.capacity()/2)
+		l.grant()
+	}
 }
 
 // makeSparesIfManual makes the missing spares of a Manual AOF, which has no allocator goroutine. The caller
@@ -129,6 +150,7 @@ func (l *Log) Unreserve(n int) {
 func (l *Log) grant() {
 	blocked := -1 // the highest class with a reservation that must wait
 	waiting := l.pending[:0]
+	l.awaitsReclaim = false
 	for _, w := range l.pending {
 		var ok bool
 		var err error
@@ -213,10 +235,14 @@ func (l *Log) admitWhenShort(need int64, c Class) (ok bool, err error) {
 	if len(l.spares) > 0 {
 		largest = max(largest, l.spares[0].free(SegmentHeader))
 	}
+	counted := need
+	if c == Urgent { // a large one is for a batch, which rarely uses much of it; it must not wait before there is garbage to reclaim
+		counted = min(need, l.leeway()/2)
+	}
 	switch {
 	case c == Ordinary && l.spareBlocked != nil:
 		return false, l.spareBlocked
-	case need <= largest && l.capacity()-need >= l.kept(c):
+	case need <= largest && l.capacity()-counted >= l.kept(c):
 		return true, nil
 	case c == FollowUp && l.spareBlocked != nil:
 		l.callOnSpace()
@@ -224,6 +250,7 @@ func (l *Log) admitWhenShort(need int64, c Class) (ok bool, err error) {
 	case c == Reclaim && l.spareBlocked != nil && l.unwritten.Load() == 0:
 		return false, l.spareBlocked // nothing is unwritten, so need cannot become smaller
 	case l.spareBlocked != nil:
+		l.awaitsReclaim = l.awaitsReclaim || c == Urgent
 		l.callOnSpace() // dropping segments may help
 	}
 	return false, nil

@@ -201,7 +201,13 @@ func (c *compactor) compact() {
 	if done := c.takeRequest(); done != nil {
 		done(c.rewriteAll())
 	}
+	log := c.generation.Log
+	awaited := log.AwaitsReclaim()
 	for c.reclaim() {
+		awaited = log.AwaitsReclaim()
+	}
+	if awaited { // so the last step has seen all garbage
+		log.GiveUpReclaim()
 	}
 }
 
