@@ -18,7 +18,7 @@ import (
 	"github.com/disqo/disqo/cluster/quorum"
 )
 
-// The store keeps sets of more than 64 nodes in another form. TestManyVoters has the majority rule, which would double the time here.
+// The store keeps sets of more than 64 nodes in another form. TestManyVoters has the majority rule, which would take too long here.
 func TestManyNodes(t *testing.T) {
 	t.Parallel()
 	r := Run(Options{Seed: 3, Nodes: 66, Time: 20 * time.Second, ExplicitRule: true})
