@@ -97,8 +97,8 @@ func (l *Log) GiveUpReclaim() {
 
 // giveUpReclaim is GiveUpReclaim for a caller that holds mu.
 func (l *Log) giveUpReclaim() {
-	if l.awaitsReclaim {
-		l.keptByUrgent = min(l.keptByUrgent, l.capacity()/2)
+	if half := l.capacity() / 2; l.awaitsReclaim && half < l.keptByUrgent { // a grant in vain would wake the owner again
+		l.keptByUrgent = half
 		l.grant()
 	}
 }
