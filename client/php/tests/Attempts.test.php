@@ -114,7 +114,8 @@ return [
         $leaving->do('CLUSTER', 'LEAVING', 'yes');
         $connect([$leaving])->add('q', 'x', replicate: 1);
         $connect([$leaving])->addMany('q', ['x', 'y'], replicate: 1);
-        Check::same([null, 3], [$markOf($connect([$leaving]))->read(), $other->do('QLEN', 'q', 'LOCAL')]);
+        Check::same(null, $markOf($connect([$leaving]))->read());
+        Check::until('the other node has queued the jobs', fn (): bool => $other->do('QLEN', 'q', 'LOCAL') === 3);
     },
 
     'a full node is passed over, but not avoided' => function () use ($connect): void {
