@@ -74,6 +74,14 @@ func (l *Leader) IsList(name []byte) (is bool) {
 // IsOrdered reports whether the leader must add the jobs of a queue, too.
 func (l *Leader) IsOrdered(name []byte) bool { return l.rules.Book().For(name).Ordered() }
 
+// DefaultTTL returns the TTL that QSET has given to the jobs of a queue, in seconds; 0: none.
+func (l *Leader) DefaultTTL(name []byte) uint32 {
+	if r := l.rules.Book().For(name); r != nil {
+		return r.Defaults.TTL
+	}
+	return 0
+}
+
 // InList reports whether the node knows a job, and whether the job is in a queue that the leader serves.
 func (l *Leader) InList(id *jobid.ID) (known, listed bool) {
 	l.shards.ByHash(id.Hash()).Read(func(s *store.Shard) { known, listed = s.Queues.InList(id) })

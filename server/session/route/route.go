@@ -7,6 +7,7 @@ import (
 	"github.com/disqo/disqo/server/config"
 	"github.com/disqo/disqo/server/internal/arg"
 	"github.com/disqo/disqo/store/jobid"
+	"github.com/disqo/disqo/store/jobkind"
 )
 
 // Route says where a command runs. Up to NeedsLeader, a higher one depends more on the leader.
@@ -39,6 +40,7 @@ type Leader interface {
 	IsList(queue []byte) bool
 	InList(id *jobid.ID) (known, listed bool)
 	IsOrdered(queue []byte) bool
+	DefaultTTL(queue []byte) uint32
 	Gathered(queue []byte, wholeKey bool) bool
 }
 
@@ -63,10 +65,12 @@ func Of(v *View, cmd *Traits, args [][]byte) Route {
 		return AsksNodes
 	case cmd.Lists != NoLists:
 		return NeedsLeader
-	case cmd.StaysHere, !usesLeader(v.Leader), cmd.AtOwner, cmd.isClusterForm(args):
-		return Local
 	case cmd.IsAddJob && v.Leader.IsOrdered(args[1]):
 		return NeedsLeader
+	case cmd.IsAddJob && givesQueueToLeader(v, args): // if it were added here, the client's next job could overtake it
+		return PrefersLeader
+	case cmd.StaysHere, !usesLeader(v.Leader), cmd.AtOwner, cmd.isClusterForm(args):
+		return Local
 	case LeaderStandsIn(v, cmd, args),
 		cmd.Flags&catalog.NamesQueue != 0 && v.Leader.IsList(args[1]),
 		cmd.Flags&catalog.NamesJobs != 0 && namesJobsOfLists(v, args),
@@ -84,6 +88,20 @@ func LeaderStandsIn(v *View, cmd *Traits, args [][]byte) bool {
 	}
 	queues, _ := cmd.QueuesIn(args, v.Config)
 	return !slices.ContainsFunc(queues, v.Leader.IsPausedHere)
+}
+
+// givesQueueToLeader reports whether an ADDJOB adds a job with the highest TTL. The command itself reports a wrong option or a pause.
+func givesQueueToLeader(v *View, args [][]byte) bool {
+	ttl := v.Leader.DefaultTTL(args[1])
+	for i := 4; i+1 < len(args); i++ {
+		if !arg.Is(args[i], "TTL") {
+			continue
+		}
+		if n, ok := arg.ParseInt(args[i+1]); ok {
+			ttl = uint32(n)
+		}
+	}
+	return jobkind.OfAddJob(ttl).LeaderServes() && !v.Leader.IsPausedHere(args[1])
 }
 
 // usesLeader reports whether any command about jobs may belong to the leader.

@@ -21,6 +21,7 @@ type follower struct {
 func (follower) StandsIn() bool                        { return false }
 func (follower) IsPausedHere([]byte) bool              { return false }
 func (follower) IsOrdered([]byte) bool                 { return false }
+func (follower) DefaultTTL([]byte) uint32              { return 0 }
 func (follower) Leads() bool                           { return false }
 func (follower) AsFollower() bool                      { return true }
 func (follower) HasLists() bool                        { return true }
@@ -48,6 +49,9 @@ func TestOf(t *testing.T) {
 		{"watch plain", read, follower{}, NeedsLeader},
 		{"addjob plain x 0", Traits{}, follower{}, Local},
 		{"addjob list x 0", Traits{}, follower{}, PrefersLeader},
+		{"addjob plain x 0 async ttl 4294967295", Traits{}, follower{}, PrefersLeader},
+		{"addjob plain x 0 ttl 60", Traits{}, follower{}, Local},
+		{"addjob plain ttl 4294967295", Traits{}, follower{}, Local},
 		{"getjob from plain list", Traits{}, follower{}, PrefersLeader},
 		{"pause list in", Traits{StaysHere: true}, follower{}, Local},
 		{"qpeek list 1 cluster", Traits{AsksNodes: true}, follower{}, Local},

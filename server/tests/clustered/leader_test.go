@@ -66,6 +66,29 @@ func TestJobsAndListsAtAnyNode(t *testing.T) {
 	})
 }
 
+// The first job with the highest TTL gives its queue to the leader. The next ones do not overtake it.
+func TestFirstJobOfTheLeadersQueueKeepsItsPlace(t *testing.T) {
+	servertest.Virtual(t, func(t *testing.T) {
+		s := cluster(t, 3)
+		leader, followers := s.roles()
+		c := followers[0]
+		c.Expect("OK", "QSET default TTL 4294967295")
+		for queue, options := range map[string]string{"default": "", "option": " TTL 4294967295"} {
+			var adds []string
+			for _, body := range []string{"a", "b", "c"} {
+				adds = append(adds, "ADDJOB "+queue+" "+body+" 0"+options)
+			}
+			for _, id := range c.Pipeline(adds...) {
+				require.Contains(t, id, leader.Self().ID[:8])
+			}
+			leader.Expect("[a b c]", "RPOP "+queue+" 3")
+		}
+
+		c.Do("PAUSE", "paused", "in", "LOCAL")
+		require.Contains(t, c.Do("ADDJOB", "paused", "a", "0", "TTL", "4294967295"), "-PAUSED")
+	})
+}
+
 func TestGetJobPrefersNeitherListsNorLocalJobs(t *testing.T) {
 	servertest.Virtual(t, func(t *testing.T) {
 		s := cluster(t, 2)
