@@ -86,11 +86,11 @@ func TestNodeWithoutMajority(t *testing.T) {
 	for _, p := range s.nodes[1:] {
 		require.NoError(t, p.Cmd.Process.Signal(syscall.SIGSTOP))
 	}
+	c.AwaitHealth("no-majority") // it gives new voters some time to make their links
 	s.eventually("the node misses both peers", func() bool {
 		reason := c.Info("server", "health_reason")
 		return strings.Contains(reason, ids[1]) && strings.Contains(reason, ids[2])
 	})
-	require.Equal(t, "no-majority", c.Info("server", "health"))
 	for _, command := range []string{"ADDJOB refused b 0", "GETJOB NOHANG FROM waiting", "RPUSH refused b"} {
 		reply := c.Do(strings.Fields(command)...)
 		for _, part := range []string{servertest.CannotWork, ids[1], s.nodes[1].Addr, ids[2], s.nodes[2].Addr, "CLUSTER RECOVER"} {
