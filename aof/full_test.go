@@ -23,6 +23,14 @@ type faulty struct {
 	dir   atomic.Bool // SyncDir fails with EIO
 }
 
+// faultyOptions returns the usual options with a file system that can fail.
+func faultyOptions(t *testing.T) (aof.Options, *faulty) {
+	o := options(t)
+	fs := &faulty{FS: aof.OS()}
+	o.FS = fs
+	return o, fs
+}
+
 type faultyFile struct {
 	aof.File
 	fs *faulty
@@ -68,9 +76,7 @@ func (f faultyFile) Sync() error {
 func TestFull(t *testing.T) {
 	t.Parallel()
 	for _, manual := range []bool{false, true} {
-		o := options(t)
-		fs := &faulty{FS: aof.OS()}
-		o.FS = fs
+		o, fs := faultyOptions(t)
 		o.Manual = manual
 		o.SegmentSize = 16 << 10
 		l, _, _ := open(t, o)
@@ -121,9 +127,7 @@ func TestFull(t *testing.T) {
 // A timer reserves space for a whole batch, and mostly writes nothing. It must not wait while there is too little garbage to reclaim.
 func TestLargeUrgentReservationOnFullDisk(t *testing.T) {
 	t.Parallel()
-	o := options(t)
-	fs := &faulty{FS: aof.OS()}
-	o.FS = fs
+	o, fs := faultyOptions(t)
 	o.Manual = true
 	o.SegmentSize = 1 << 20
 	l, _, _ := open(t, o)
@@ -159,9 +163,7 @@ func untilFull(t *testing.T, full **aof.FullError, f func() error) {
 
 func TestFullWhenOpened(t *testing.T) {
 	t.Parallel()
-	o := options(t)
-	fs := &faulty{FS: aof.OS()}
-	o.FS = fs
+	o, fs := faultyOptions(t)
 	fs.full.Store(true)
 	var full *aof.FullError
 	_, _, err := aof.Open(o, nil)
@@ -177,9 +179,7 @@ func TestFullWhenOpened(t *testing.T) {
 func TestClosedWhileFull(t *testing.T) {
 	t.Parallel()
 	for _, abandon := range []bool{false, true} {
-		o := options(t)
-		fs := &faulty{FS: aof.OS()}
-		o.FS = fs
+		o, fs := faultyOptions(t)
 		l, _, _ := open(t, o)
 		l.Tick() // makes the spare, so that only this record lacks space
 		fs.full.Store(true)

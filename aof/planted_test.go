@@ -20,9 +20,7 @@ func plant(t *testing.T, b planted.Bug) {
 }
 
 func TestPlantedFaults(t *testing.T) {
-	o := options(t)
-	fs := &faulty{FS: aof.OS()}
-	o.FS = fs
+	o, fs := faultyOptions(t)
 	o.Manual = true
 	plant(t, planted.IgnoreShortWrite)
 	l, _, _ := open(t, o)
@@ -31,9 +29,7 @@ func TestPlantedFaults(t *testing.T) {
 	require.NoError(t, l.Commit(put(t, l, "half of this is lost")), "the fault is there")
 	l.Abandon()
 
-	o = options(t)
-	fs = &faulty{FS: aof.OS()}
-	o.FS = fs
+	o, fs = faultyOptions(t)
 	o.Manual = true
 	plant(t, planted.AckBeforeSync)
 	l, _, _ = open(t, o)
